@@ -18,14 +18,6 @@ const KEYS_AT_A_TIME = 4_000;
 /** About how often a long listing scans all actors, to find those that have started meanwhile. */
 const SCANS = 4;
 
-/** A key whose in-memory actor runs, as {@linkcode Entities.running} reports it. */
-export interface RunningKey {
-  /** The key within its kind. */
-  readonly key: string;
-  /** The id of the node that gets the key's messages; undefined without a cluster. */
-  readonly node: string | undefined;
-}
-
 /** The actors of one shard, or a copy of their ids. */
 type ListedActors = Pick<LivingActors, "ids" | "isLoaded">;
 
@@ -75,12 +67,6 @@ export async function* livingKeys(
     }
     if (found < PAGE_ROWS) return;
   }
-}
-
-/** The error for asking which keys run, of a kind that is not known to be in-memory. */
-export function notInMemoryError(kind: string): TypeError {
-  const remedy = "Use keys() for durable actors, and list() for workflows";
-  return new TypeError(`Cannot read the running keys of "${kind}": it is not hosted with hostInMemory. ${remedy}`);
 }
 
 /** Merges the next page out of the runs, and returns at most `limit` keys, without the actors that have ended. */

@@ -81,7 +81,7 @@ export class IncomingRequests {
       case "loan":
         return this.#receiveLoan(request.loan);
       case "running":
-        return running.answer(request.question).then((value) => ({ kind: "reply", value }));
+        return running.answers.answer(request.question).then((value) => ({ kind: "reply", value }));
     }
   }
 

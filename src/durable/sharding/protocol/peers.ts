@@ -95,19 +95,31 @@ export interface LoanMessage {
   readonly room?: number;
 }
 
-/** Asks whether a key runs in some shards of an in-memory kind, or which keys of a range do. */
+/** Asks whether a key runs in its shard of an in-memory kind, or which keys run in some shards. */
 export interface RunningQuestion {
   readonly kind: string;
   readonly shards: readonly number[];
-  readonly wanted: string | KeyRange;
+  readonly wanted: string | RunningPage;
 }
 
-/** The sorted keys of those `shards` that the node can vouch for. With `isCut`, more follow. */
+/** The keys that a listing still wants. The node decides how many of them fit its answer. */
+export interface RunningPage extends KeyRange {
+  /** A random id that all pages of one listing share. */
+  readonly listing: string;
+}
+
+/** The answer to a {@linkcode RunningQuestion}. */
 export interface RunningAnswer {
+  /** Those of the shards that the node vouches for. */
   readonly shards: readonly number[];
+  /** The sorted keys of `shards`. */
   readonly keys: readonly string[];
+  /** Whether more keys follow. */
   readonly isCut?: boolean;
+  /** Whether the node hosts the kind, but not in memory. */
   readonly isDurable?: boolean;
+  /** What one of the other shards waits for, if the node knows. */
+  readonly why?: string;
 }
 
 /** The values that entities exchange. */

@@ -1,10 +1,19 @@
-// `entities.running`: which keys of an in-memory kind run in the cluster. In virtual time.
+// `entities.running` and `entities.locate`: which keys of an in-memory kind run in the cluster. In virtual time.
 
 import { assertEquals, assertRejects } from "@std/assert";
-import { AskTimeoutError } from "../../../../../mod.ts";
-import { Entities, type KeysOptions, workflow } from "../../../../../src/durable/mod.ts";
-import { test } from "../../../../support/pure.ts";
-import { type Fleet, HANDOVER, KEYS, Lists, type Member, testBoth, testWithoutStore } from "../exclusive/fleet.ts";
+import { AskTimeoutError, MailboxClosedError, MessageRefusedError } from "../../../../../mod.ts";
+import { type KeysOptions, workflow } from "../../../../../src/durable/mod.ts";
+import {
+  type Fleet,
+  HANDOVER,
+  KEYS,
+  Lists,
+  type Member,
+  testBoth,
+  testWithoutStore,
+  testWithStore,
+} from "../exclusive/fleet.ts";
+import { interceptQuestions, LONG_KEYS, startHosts } from "./running_fleet.ts";
 
 function list({ sim }: Fleet, { entities }: Member, options?: KeysOptions): Promise<string[]> {
   return sim.run(Array.fromAsync(entities.running(Lists, options), ({ key }) => key));
@@ -39,14 +48,42 @@ testBoth("a key is found while its previous actor still stops on a closing node"
   await fleet.sim.run(closed);
 });
 
-testWithoutStore("long keys are listed in order across pages", async (fleet) => {
-  const one = await fleet.start("one", {});
-  await fleet.start("two", {});
-  await fleet.sim.advance(1_000);
-  const keys = Array.from({ length: 600 }, (_, n) => `${n}`.padEnd(1_000, ".")).sort();
-  await fleet.add(one, "x", keys);
-  assertEquals(await list(fleet, one), keys);
-  assertEquals(await list(fleet, one, { limit: 400 }), keys.slice(0, 400));
+testWithoutStore("running() keeps its order and its limit across pages", async (fleet) => {
+  const [one] = await startHosts(fleet, ["one", "two"]);
+  await fleet.add(one!, "x", LONG_KEYS);
+  assertEquals(await list(fleet, one!), LONG_KEYS);
+  assertEquals(await list(fleet, one!, { limit: 400.5 }), LONG_KEYS.slice(0, 400));
+  assertEquals(await list(fleet, one!, { limit: 0 }), []);
+});
+
+testBoth("running() lists each key once if its hosts are replaced between two pages", async (fleet) => {
+  const [one, two] = await startHosts(fleet, ["one", "two"], HANDOVER);
+  const web = await fleet.start("web");
+  await fleet.add(web, "x", LONG_KEYS);
+  const listing = web.entities.running(Lists);
+  const first = (await fleet.sim.run(listing.next())).value;
+  await fleet.start("three", HANDOVER);
+  await fleet.stop(one!);
+  await fleet.stop(two!);
+  const rest = await fleet.sim.run(Array.fromAsync(listing));
+  assertEquals([first, ...rest].map(({ key }) => key), LONG_KEYS);
+  assertEquals(rest.at(-1)!.node, "three");
+});
+
+testBoth("a host that has just joined lists the keys of the others", async (fleet) => {
+  const [one] = await startHosts(fleet, ["one", "two"], HANDOVER);
+  await fleet.add(one!, "x");
+  assertEquals(await list(fleet, await fleet.start("three", HANDOVER)), KEYS);
+});
+
+testBoth("an actor can look a key up while its node closes", async (fleet) => {
+  const [old] = await startHosts(fleet, ["old", "next"], { ...HANDOVER, stopMs: 2_000 });
+  await fleet.add(old!, "x");
+  const closed = old!.entities.close();
+  await fleet.sim.advance(500);
+  assertEquals(await list(fleet, old!), KEYS);
+  await fleet.sim.run(closed);
+  await assertRejects(() => old!.entities.locate(Lists, "a"), MailboxClosedError, "running keys");
 });
 
 testBoth("a silent host fails a listing, and is named", async (fleet) => {
@@ -59,11 +96,68 @@ testBoth("a silent host fails a listing, and is named", async (fleet) => {
   await assertRejects(() => fleet.sim.run(listing), AskTimeoutError, "the node two does not answer");
 });
 
-test("a workflow, a kind that is not hosted, and a key that is no string are refused", async () => {
-  await using entities = await Entities.open();
-  const Orders = workflow("order", () => Promise.resolve());
-  entities.host(Orders);
-  await assertRejects(() => entities.locate(Orders, "1"), TypeError, "list() for workflows");
-  await assertRejects(() => entities.running(Lists).next(), TypeError, "not hosted with hostInMemory");
-  await assertRejects(() => entities.locate(Lists, null as never), TypeError, "A key must be");
+testWithoutStore("locate() names the silent member for which the key's owner waits", async (fleet) => {
+  const [one, two] = await startHosts(fleet, ["one", "two"], HANDOVER);
+  await fleet.start("silent");
+  await fleet.add(one!, "x");
+  const { key } = fleet.running.find(({ node }) => node === "two")!;
+  fleet.sim.pause("silent", 3_000);
+  const closed = two!.entities.close();
+  const lookup = one!.entities.locate(Lists, key, { timeout: 2_500 });
+  await assertRejects(() => fleet.sim.run(lookup), AskTimeoutError, "an answer of the node silent");
+  await fleet.sim.run(closed);
+});
+
+testWithoutStore("a timeout does not call a node silent that has just answered", async (fleet) => {
+  await startHosts(fleet, ["one"]);
+  using _ = interceptQuestions(() => ({ kind: "reply", value: { shards: [], keys: [] } }));
+  const web = await fleet.start("web");
+  fleet.sim.setDelay([100, 100]);
+  for (const timeout of [1_000, 1_100, 1_200, 1_300]) {
+    const lookup = web.entities.locate(Lists, "a", { timeout });
+    await assertRejects(() => fleet.sim.run(lookup), AskTimeoutError, "the node one waits for a shard that moves");
+  }
+});
+
+testBoth("a host of an older release fails both methods, and is named", async (fleet) => {
+  await startHosts(fleet, ["old"]);
+  // Earlier releases reply like this to each request about a kind that they do not know.
+  using _ = interceptQuestions(() => ({ kind: "moved" }));
+  const web = await fleet.start("web");
+  const says = "the node old runs an older release";
+  await assertRejects(() => list(fleet, web), MessageRefusedError, says);
+  await assertRejects(() => fleet.sim.run(web.entities.locate(Lists, "a")), MessageRefusedError, says);
+});
+
+testBoth("a kind that no node hosts is an error, and does not look empty", async (fleet) => {
+  const web = await fleet.start("web");
+  await assertRejects(() => list(fleet, web), AskTimeoutError, 'no node hosts "list"');
+  await assertRejects(() => fleet.sim.run(web.entities.locate(Lists, "a")), AskTimeoutError, 'no node hosts "list"');
+});
+
+testWithStore("a durable kind is refused on a node that does not host it", async (fleet) => {
+  const [host, web] = [await fleet.start("host"), await fleet.start("web")];
+  host.entities.host(workflow(Lists.name, () => Promise.resolve()));
+  await assertRejects(() => fleet.sim.run(web.entities.locate(Lists, "1")), TypeError, "Use keys()");
+});
+
+testWithoutStore("a signal, or a close, ends a lookup that has no timeout", async (fleet) => {
+  const { entities } = await fleet.start("web");
+  const controller = new AbortController();
+  const aborted = entities.locate(Lists, "a", { timeout: Infinity, signal: controller.signal });
+  const closed = assertRejects(() => entities.locate(Lists, "a", { timeout: Infinity }), MailboxClosedError);
+  await fleet.sim.advance(10_000);
+  controller.abort(new Error("Enough"));
+  await assertRejects(() => aborted, Error, "Enough");
+  await fleet.sim.run(Promise.all([entities.close(), closed]));
+});
+
+testWithStore("a lookup of an unknown key names a silent store, and outlasts a short outage", async (fleet) => {
+  const [one] = await startHosts(fleet, ["one"]);
+  const { heal } = fleet.sim.partition(["one"], ["store"]);
+  const patient = one!.entities.locate(Lists, "a", { timeout: 30_000 });
+  const hasty = one!.entities.locate(Lists, "a", { timeout: 1_000 });
+  await assertRejects(() => fleet.sim.run(hasty), AskTimeoutError, "the store does not answer");
+  heal();
+  assertEquals(await fleet.sim.run(patient), undefined);
 });

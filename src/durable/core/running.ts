@@ -1,0 +1,85 @@
+/**
+ * Implements `Entities.running` and `Entities.locate`: checks their arguments, and reads the keys of this process
+ * unless the kind is sharded.
+ * @module
+ */
+
+import type { SendOptions } from "../../addr.ts";
+import { checkNumber } from "../../internal/options/check_number.ts";
+import { refuseUnknown } from "../../internal/options/check_options.ts";
+import { checkKey, checkKindName, isWorkflow, type Kind, shown } from "../common/kind.ts";
+import { OPTIONS } from "../common/known_options.ts";
+import type { RunningKey, RunningKeySource } from "../host/entities_home.ts";
+import { InMemoryKind } from "../host/in_memory_kind.ts";
+import type { LivingActors } from "../host/living_actors.ts";
+import { livingKeys } from "../host/living_keys.ts";
+import { durableKindError, entitiesClosedError, olderReleaseError, unhostedKindError } from "../host/running_errors.ts";
+import { entityIdOf } from "../store/turn.ts";
+import type { EntitiesCore, KeysOptions } from "./core.ts";
+
+export async function* listRunning(
+  core: EntitiesCore,
+  kind: Kind,
+  options: KeysOptions & SendOptions,
+): AsyncIterableIterator<RunningKey> {
+  refuseUnknown(OPTIONS.running, options);
+  const { prefix = "", after, limit = Infinity, signal } = options;
+  for (const [name, value] of Object.entries({ prefix, after })) {
+    if (value === undefined || typeof value === "string") continue;
+    throw new TypeError(`Cannot use ${shown(value)} as ${name}: it must be a string`);
+  }
+  const range = { prefix, after, limit: checkNumber("limit", limit, { orInfinity: true }) };
+  for await (const running of sourceOf(core, kind, options).list(kind.name, range, options)) {
+    yield running;
+    signal?.throwIfAborted();
+  }
+}
+
+export async function findRunning(
+  core: EntitiesCore,
+  kind: Kind,
+  key: string,
+  options: SendOptions,
+): Promise<RunningKey | undefined> {
+  refuseUnknown(OPTIONS.locate, options);
+  checkKey(key);
+  return await sourceOf(core, kind, options).find(kind.name, key, options);
+}
+
+/** Returns a core, unless it lacks `method`. After a hot reload, the core may belong to another copy of the library. */
+export function coreWith(method: "running" | "locate", core: EntitiesCore, { name }: Kind): EntitiesCore {
+  if (method in core) return core;
+  const about = { target: `/${name}`, messageType: method };
+  throw olderReleaseError(name, "the copy of the library that has the store open in this process", about);
+}
+
+/** Checks what both methods have in common. Like messages, they still work while the entities close. */
+function sourceOf(core: EntitiesCore, kind: Kind, { timeout = 0, signal }: SendOptions): RunningKeySource {
+  const name = checkKindName(kind.name);
+  checkNumber("timeout", timeout, { orInfinity: true });
+  signal?.throwIfAborted();
+  const hosted = core.hosted.get(name);
+  if (isWorkflow(kind) || (hosted !== undefined && !(hosted instanceof InMemoryKind))) throw durableKindError(name);
+  if (!core.reaches(name)) throw unhostedKindError(name);
+  return core.home.running ?? localSource(core);
+}
+
+/** The keys of a process that has all actors of its kinds. */
+function localSource({ home, system }: EntitiesCore): RunningKeySource {
+  const openActorsOf = (kind: string): readonly LivingActors[] => {
+    const all = home.inMemoryActors(kind)!;
+    if (all.some(({ isClosed }) => isClosed)) throw entitiesClosedError(kind);
+    return all;
+  };
+  return {
+    async *list(kind, range): AsyncIterable<RunningKey> {
+      for await (const key of livingKeys(() => openActorsOf(kind), range, system.clock)) yield { key, node: undefined };
+      // A close ends the actors that were still to be listed, so the listing may be incomplete.
+      openActorsOf(kind);
+    },
+    find(kind, key): Promise<RunningKey | undefined> {
+      const isRunning = openActorsOf(kind).some((actors) => actors.holds(entityIdOf(kind, key)));
+      return Promise.resolve(isRunning ? { key, node: undefined } : undefined);
+    },
+  };
+}

@@ -1,0 +1,165 @@
+/**
+ * Answers which keys of an in-memory kind run on this node. An answer vouches only for the shards that are open here.
+ *
+ * A listing reads many pages, so the node keeps a cursor over a copy of its keys. A key that runs throughout the
+ * listing is in every copy that was made after the listing began, so a cursor stays valid even if its shards move away.
+ * A cursor is only a cache: without it, the next page scans the keys again.
+ * @module
+ */
+
+import type { Clock, ClockTimer } from "../../../clock.ts";
+import { scheduleInBackground } from "../../../internal/waiting/background_timer.ts";
+import type { Hosting } from "../../host/features.ts";
+import { InMemoryKind } from "../../host/in_memory_kind.ts";
+import { livingKeys } from "../../host/living_keys.ts";
+import { compareText } from "../../store/key_range.ts";
+import { entityIdOf } from "../../store/turn.ts";
+import type { PlacedKind } from "../placement/placed_kind.ts";
+import type { Peers, RunningAnswer, RunningPage, RunningQuestion } from "../protocol/peers.ts";
+
+/** The most keys in a page, of all nodes together. The caller merges them without yielding to the event loop. */
+const PAGE_KEYS = 4_096;
+
+/** The characters of keys after which one node's answer is full. */
+const ANSWER_LENGTH = 131_072;
+
+/** How long after its scan a cursor is kept. No message ends it, because a caller may abandon a listing, or die. */
+const CURSOR_MS = 30_000;
+
+/** The most cursors of a node. Each has a reference to every key, so the least recently used one is dropped. */
+const CURSORS_MAX = 32;
+
+/** What a `ShardedHome` provides to its {@linkcode RunningAnswers}. */
+export interface RunningAnswersOptions {
+  readonly clock: Clock;
+  readonly peers: Peers;
+  readonly hasStore: boolean;
+  /** The number of shards per kind. */
+  readonly shards: number;
+  readonly hosted: ReadonlyMap<string, Hosting | InMemoryKind>;
+  kind(name: string): PlacedKind;
+  /** Says what the claim of an exclusive kind's shard is waiting for. */
+  claimObstacle(kind: string, index: number): string | undefined;
+}
+
+/** The position of one listing in a copy of the keys of some shards. */
+interface Cursor {
+  /** The shards whose keys were copied. The list is complete once `rest` has returned its first result. */
+  readonly shards: readonly number[];
+  readonly rest: AsyncIterator<string>;
+  /** The keys that were taken from `rest`. The caller asks again for those that did not fit its page. */
+  taken: string[];
+  expiry?: ClockTimer;
+}
+
+/** Answers the questions of `RunningKeys`, from this node and from others. */
+export class RunningAnswers {
+  readonly #options: RunningAnswersOptions;
+  /** The cursors that wait for their next page, by listing and shards. The least recently used one comes first. */
+  readonly #cursors: Map<string, Cursor> = new Map();
+  #isClosed = false;
+
+  constructor(options: RunningAnswersOptions) {
+    this.#options = options;
+  }
+
+  async answer(question: RunningQuestion): Promise<RunningAnswer> {
+    const { hosted, claimObstacle } = this.#options;
+    const { kind, shards: asked, wanted } = question;
+    const hosting = hosted.get(kind);
+    if (!(hosting instanceof InMemoryKind)) return { shards: [], keys: [], isDurable: hosting !== undefined };
+    const answer = typeof wanted === "string"
+      ? this.#find(hosting, asked[0]!, wanted)
+      : await this.#readPage(hosting, asked, wanted);
+    const lacking = new Set(asked).difference(new Set(answer.shards));
+    const why = lacking.values().map((index) => claimObstacle(kind, index)).find((text) => text !== undefined);
+    return why === undefined ? answer : { ...answer, why };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const name of this.#cursors.keys()) this.#drop(name);
+  }
+
+  #find(hosting: InMemoryKind, index: number, key: string): RunningAnswer {
+    if (!this.#canVouchFor(hosting, index)) return { shards: [], keys: [] };
+    const isRunning = this.#options.kind(hosting.name).own.get(index)?.actors.holds(entityIdOf(hosting.name, key));
+    return { shards: [index], keys: isRunning ? [key] : [] };
+  }
+
+  async #readPage(hosting: InMemoryKind, asked: readonly number[], page: RunningPage): Promise<RunningAnswer> {
+    const name = `${page.listing} ${asked}`;
+    const cursor = this.#resume(name, page) ?? this.#scan(hosting, asked, page);
+    const { shards, rest, taken } = cursor;
+    const size = Math.min(page.limit, Math.ceil(PAGE_KEYS * asked.length / this.#options.shards));
+    let length = 0;
+    for (let count = 0;; count++) {
+      if (count === taken.length) {
+        const next = await rest.next();
+        if (next.done) break;
+        taken.push(next.value);
+      }
+      if (count >= size || length >= ANSWER_LENGTH) {
+        if (count < page.limit) this.#keep(name, cursor);
+        else cursor.expiry?.cancel();
+        return { shards, keys: taken.slice(0, count), isCut: true };
+      }
+      length += taken[count]!.length;
+    }
+    cursor.expiry?.cancel();
+    return { shards, keys: taken };
+  }
+
+  /** Takes a cursor out of the map, so that a repeated question cannot use it at the same time. */
+  #resume(name: string, { after }: RunningPage): Cursor | undefined {
+    const cursor = this.#cursors.get(name);
+    // The listing is beyond the cursor if other questions have covered these shards meanwhile.
+    if (cursor === undefined || after === undefined || compareText(after, cursor.taken.at(-1)!) > 0) return undefined;
+    this.#cursors.delete(name);
+    cursor.taken = cursor.taken.filter((key) => compareText(key, after) > 0);
+    return cursor;
+  }
+
+  /** Creates a cursor. It copies one shard at a time, because copying all together would block the event loop. */
+  #scan(hosting: InMemoryKind, asked: readonly number[], { prefix, after }: RunningPage): Cursor {
+    const { own } = this.#options.kind(hosting.name);
+    const shards: number[] = [];
+    const copyIds = (index: number): string[] => {
+      if (!this.#canVouchFor(hosting, index)) return [];
+      shards.push(index);
+      return own.get(index)?.actors.heldIds() ?? [];
+    };
+    const copies = asked.map((index) => {
+      let ids: string[] | undefined;
+      return { ids: () => ids ??= copyIds(index), isLoaded: () => true };
+    });
+    const rest = livingKeys(() => copies, { prefix, after, limit: Infinity }, this.#options.clock);
+    return { shards, rest, taken: [] };
+  }
+
+  #keep(name: string, cursor: Cursor): void {
+    if (this.#isClosed) return cursor.expiry?.cancel();
+    this.#drop(name);
+    if (this.#cursors.size >= CURSORS_MAX) this.#drop(this.#cursors.keys().next().value!);
+    this.#cursors.set(name, cursor);
+    cursor.expiry ??= scheduleInBackground(this.#options.clock, CURSOR_MS, () => {
+      // If the cursor is in use at this moment, it gets a new timer when it is kept again.
+      delete cursor.expiry;
+      this.#drop(name);
+    });
+  }
+
+  #drop(name: string): void {
+    this.#cursors.get(name)?.expiry?.cancel();
+    this.#cursors.delete(name);
+  }
+
+  /** Whether this node knows all keys of a shard now. */
+  #canVouchFor({ name, isExclusive }: InMemoryKind, index: number): boolean {
+    const { peers, hasStore } = this.#options;
+    const { own, assignedNodes } = this.#options.kind(name);
+    if (own.has(index)) return own.get(index) !== undefined;
+    // Such a shard opens with its first message, and inherits no keys.
+    return !hasStore && !isExclusive && assignedNodes[index] === peers.self;
+  }
+}

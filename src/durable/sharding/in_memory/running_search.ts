@@ -1,0 +1,177 @@
+/**
+ * Collects the answers for one lookup, or for one page of a listing, without opening a shard.
+ *
+ * Each node is asked once about all the shards that it is thought to own, and vouches for those that it has open. The
+ * search is complete when every shard has one such answer, or has never been claimed in the store. The other shards are
+ * asked for again. An exclusive shard opens only after it has locked the keys of its earlier owners, so its answer
+ * includes the keys that are still on their way.
+ * @module
+ */
+
+import type { SendOptions } from "../../../addr.ts";
+import { AskTimeoutError } from "../../../ask_timeout_error.ts";
+import type { Clock } from "../../../clock.ts";
+import { textOf } from "../../../internal/data/error_text.ts";
+import { onAbort } from "../../../internal/waiting/abort_listeners.ts";
+import { backoffMs } from "../../../internal/waiting/backoff.ts";
+import { Delay } from "../../../internal/waiting/delay.ts";
+import { MessageError } from "../../../message_errors.ts";
+import { durableKindError, olderReleaseError } from "../../host/running_errors.ts";
+import type { PlacedKind } from "../placement/placed_kind.ts";
+import { runningRequest } from "../protocol/owns_requests.ts";
+import type { Peers, RunningAnswer, RunningQuestion } from "../protocol/peers.ts";
+import type { ClaimedShards, OwnerReads } from "./owner_reads.ts";
+import type { RunningAnswers } from "./running_answers.ts";
+
+/** The delay before the shards that no node has vouched for are asked for again. */
+const RETRY = { minMs: 10, maxMs: 200 } as const;
+
+/** How long an attempt must have lasted before a timeout blames its open requests, and not the previous attempt's. */
+const SILENT_MS = 500;
+
+/** The key of the obstacles that are not a node's. */
+const NO_NODE = "";
+
+/** The services that a {@linkcode RunningSearch} uses. */
+export interface SearchContext {
+  readonly clock: Clock;
+  readonly peers: Peers;
+  readonly answers: RunningAnswers;
+  readonly placed: PlacedKind;
+  /** Undefined without a store. */
+  readonly ownerReads: OwnerReads | undefined;
+}
+
+/** An answer, and the node that gave it. The node is undefined without a cluster. */
+export type NodeAnswer = RunningAnswer & { readonly node: string | undefined };
+
+/** Asks the owners of some shards until each shard is accounted for. */
+export class RunningSearch {
+  readonly #context: SearchContext;
+  readonly #question: RunningQuestion;
+  readonly #answers: NodeAnswer[] = [];
+  /** The shards that still lack an answer. */
+  readonly #missing: Set<number>;
+  readonly #result: PromiseWithResolvers<NodeAnswer[]> = Promise.withResolvers();
+  /** Aborts when the search has failed. */
+  readonly #failed: AbortController = new AbortController();
+  #claimed: ClaimedShards | undefined;
+  /** The number of the last read of the store that is too old for this search. */
+  #staleRead: number;
+  /** What the current attempt waits for, or why it has failed, by node. */
+  #obstacles: Map<string, string> = new Map();
+  #previousObstacles: ReadonlyMap<string, string> = new Map();
+  #attemptedAt = 0;
+  #pause: Delay | undefined;
+
+  constructor(context: SearchContext, question: RunningQuestion) {
+    this.#context = context;
+    this.#question = question;
+    this.#missing = new Set(question.shards);
+    this.#staleRead = context.ownerReads?.begun ?? 0;
+  }
+
+  /** Returns answers that cover each shard once, or fails with what it has waited for. */
+  async run(timeout: number, signal: SendOptions["signal"]): Promise<NodeAnswer[]> {
+    const forget = signal && onAbort(signal, () => this.fail(signal.reason));
+    const timer = timeout === Infinity
+      ? undefined
+      : this.#context.clock.schedule(timeout, () => this.fail(this.#timeoutError(timeout)));
+    this.#collect().then(() => this.#result.resolve(this.#answers), (error) => this.fail(error));
+    try {
+      return await this.#result.promise;
+    } finally {
+      timer?.cancel();
+      forget?.();
+    }
+  }
+
+  /** Rejects the result, and cancels the open requests. */
+  fail(error: unknown): void {
+    this.#result.reject(error);
+    this.#failed.abort();
+    this.#pause?.end();
+  }
+
+  get #isOver(): boolean {
+    return this.#missing.size === 0 || this.#failed.signal.aborted;
+  }
+
+  async #collect(): Promise<void> {
+    const { clock, ownerReads } = this.#context;
+    for (let failures = 1; !this.#isOver; failures++) {
+      await this.#attempt();
+      // With a store, the first attempt has only guessed the owners, so the second follows immediately.
+      if (this.#isOver || (failures === 1 && ownerReads !== undefined)) continue;
+      this.#pause = new Delay(clock, backoffMs(failures, RETRY));
+      await this.#pause.over;
+    }
+  }
+
+  /** Asks the presumed owners of the missing shards, and then the store about the shards that are left. */
+  async #attempt(): Promise<void> {
+    const { clock, placed, ownerReads } = this.#context;
+    this.#previousObstacles = this.#obstacles;
+    this.#obstacles = new Map();
+    this.#attemptedAt = clock.now();
+    const byNode = Map.groupBy(this.#missing, (index) => this.#claimed?.get(index) ?? placed.nodeOf(index));
+    await Promise.all([...byNode].map(([node, shards]) => node === undefined ? undefined : this.#ask(node, shards)));
+    // Without a host, the store would show no claims for a mistyped kind, and so make it look empty.
+    if (byNode.has(undefined)) this.#obstacles.set(NO_NODE, `no node hosts "${this.#question.kind}"`);
+    else if (!this.#isOver && ownerReads !== undefined) await this.#readOwners(ownerReads);
+  }
+
+  async #ask(node: string, shards: number[]): Promise<void> {
+    const { peers, answers } = this.#context;
+    const question = { ...this.#question, shards };
+    this.#obstacles.set(node, `the node ${node} does not answer`);
+    const answer = node === peers.self ? await answers.answer(question) : await this.#askPeer(node, question);
+    if (answer === undefined) return;
+    if (answer.isDurable) throw durableKindError(question.kind);
+    this.#answers.push({ ...answer, node: peers.isAlone ? undefined : node });
+    for (const index of answer.shards) this.#missing.delete(index);
+    const why = answer.why === undefined ? "" : ` (${answer.why})`;
+    if (answer.shards.length === shards.length) this.#obstacles.delete(node);
+    else this.#obstacles.set(node, `the node ${node} waits for a shard that moves${why}`);
+  }
+
+  /** Returns undefined if the node cannot be reached. */
+  async #askPeer(node: string, question: RunningQuestion): Promise<RunningAnswer | undefined> {
+    const about = { target: node, messageType: this.#method };
+    const options = { timeout: Infinity, signal: this.#failed.signal, about };
+    const response = await this.#context.peers.ask(node, runningRequest(question), options).catch((error) => {
+      if (!(error instanceof MessageError)) throw error;
+      this.#obstacles.set(node, `the node ${node} does not answer (${error.message})`);
+    });
+    if (response === undefined) return undefined;
+    if (response.kind === "reply") return response.value as RunningAnswer;
+    throw olderReleaseError(question.kind, `the node ${node}`, about);
+  }
+
+  /** Learns the owners of the missing shards. A shard that has never been claimed has no keys. */
+  async #readOwners(reads: OwnerReads): Promise<void> {
+    const read = reads.after(this.#staleRead);
+    this.#staleRead = read.number;
+    this.#obstacles.set(NO_NODE, "the store does not answer");
+    try {
+      this.#claimed = await read.claimed;
+    } catch (error) {
+      // Like a message, a search outlasts a short outage of the store.
+      this.#obstacles.set(NO_NODE, `the store does not answer (${textOf(error)})`);
+      return;
+    }
+    this.#obstacles.delete(NO_NODE);
+    for (const index of this.#missing) if (!this.#claimed.has(index)) this.#missing.delete(index);
+  }
+
+  get #method(): string {
+    return typeof this.#question.wanted === "string" ? "locate" : "running";
+  }
+
+  #timeoutError(timeoutMs: number): AskTimeoutError {
+    const isEarly = this.#previousObstacles.size > 0 && this.#context.clock.now() - this.#attemptedAt < SILENT_MS;
+    const why = [...(isEarly ? this.#previousObstacles : this.#obstacles).values()].join(", and ");
+    const about = { target: `/${this.#question.kind}`, messageType: this.#method, timeoutMs, why };
+    return new AskTimeoutError({ ...about, started: undefined, queued: undefined, busyMs: undefined });
+  }
+}
