@@ -84,6 +84,7 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/store/sqlite/locks_",
   "tests/src/durable/store/sqlite/recipes_",
   "tests/src/durable/store/sqlite/store_",
+  "tests/src/durable/store/sqlite/temporary_folder_",
   "tests/src/durable/values/stored_",
   "tests/src/two_copies_",
   "tests/transparency/real_",
