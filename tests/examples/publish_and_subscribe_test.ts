@@ -6,11 +6,13 @@ import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { Simulation } from "../../cluster/testing/mod.ts";
 import { ActorSystem, ask, type ContextOf, MethodActor, SupervisorStrategy } from "../../mod.ts";
 import { protocol, RemoteClient, RemoteServer, type Transport } from "../../remote/mod.ts";
+import { Entities, entity } from "../../src/durable/mod.ts";
 import { until } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
 import { recordLog } from "../support/recorded_log.ts";
+import { edited } from "./edited.ts";
 import { openRawSocket } from "./raw_socket.ts";
-import { blockOf, type RecipeContext, recipeTest } from "./recipes.ts";
+import { blockOf, type RecipeContext, recipeTest, type Untyped } from "./recipes.ts";
 
 needs("net", "read");
 
@@ -296,3 +298,60 @@ for (const change of ["join", "leave", "kill", "pause"] as const) {
     );
   });
 }
+
+const Rooms = entity<{ type: "say" }>("room");
+
+/** The code of a node with the page's relay, and a room that counts aloud and has the method `stopped`. */
+async function roomProgram(stopped: string): Promise<string> {
+  const relay = edited(await blockOf(PAGE, "class Relay"), {
+    "extends MethodActor {": "extends MethodActor { flush(): void {}",
+    '["deliver"]': '["deliver", "flush"]',
+  });
+  return `function program(system, node) {\n${relay}
+    return class Room extends MethodActor {
+      constructor(readonly channel, public count = 0) { super(); }
+      started(ctx) { ctx.runInterval(50, { type: "say" }); }
+      say() { broadcast(this.channel, String(++this.count)); }
+      ${stopped}
+    };
+  }`;
+}
+
+/** Closes a host of rooms while its link to a reader stalls. Returns the rooms whose counts have arrived in order. */
+async function roomsInOrder(test: RecipeContext, rooms: string[], stopped: string): Promise<string[]> {
+  const sim = new Simulation({ seed: 1 });
+  async function start(name: string) {
+    const recipe = await loadChannels(test);
+    const program = await test.run(await roomProgram(stopped), "program", { ...recipe, ClusterClient, protocol });
+    return await sim.start(name, async (process) => {
+      const system = new ActorSystem(process);
+      const node = new ClusterNode(name, process.addr, process);
+      const Room = program(system, node);
+      await node.join(["reader:7000"]);
+      const entities = await Entities.open(system, { node });
+      const handover = ({ count }: Untyped): number => count;
+      if (name !== "reader") entities.hostInMemory(Rooms, (key, count?: number) => new Room(key, count), { handover });
+      return { ...recipe, entities, clock: process.clock };
+    });
+  }
+  const reader = await start("reader");
+  const old = await start("old");
+  await start("next");
+  await sim.advance(2_000);
+  const heard = rooms.map((room) => collect(reader.subscribe(room)));
+  for (const room of rooms) await sim.run(old.entities.at(Rooms, room).send({ type: "say" }));
+
+  const stall = sim.partition(["old"], ["reader"], { isOneWay: true });
+  reader.clock.schedule(700, () => stall.heal());
+  await sim.advance(100);
+  await sim.run(old.entities.close());
+  await sim.advance(2_000);
+  for (const counts of heard) assertGreater(counts.length, 30);
+  return rooms.filter((_, at) => heard[at]!.every((count, index) => Number(count) === index + 1));
+}
+
+recipeTest("a room that moves keeps the order of its broadcasts only if it flushes the relays", async (test) => {
+  const rooms = [..."abcdefgh"];
+  assertEquals(await roomsInOrder(test, rooms, await blockOf(PAGE, "async stopped")), rooms);
+  assertLessOrEqual((await roomsInOrder(test, rooms, "")).length, rooms.length - 1);
+});
