@@ -366,16 +366,13 @@ export async function testHandover(t: Deno.TestContext, project: Project, databa
 
   if (database === undefined) return;
   await t.step("a reload beside another host keeps each state, and the new code receives some of them", async () => {
-    for (let attempt = 1;; attempt++) {
-      await project.write(files);
-      if (await reloadBesideAnotherHost(project, database)) break;
-      assert(attempt < 5, "Five reloads in a row have given up before the other host took the states");
-    }
+    await project.write(files);
+    await reloadBesideAnotherHost(project, database);
   });
 }
 
-/** Reloads twice and checks the states. Returns false if a reload has stopped waiting for the other host, as it may. */
-async function reloadBesideAnotherHost(project: Project, database: string): Promise<boolean> {
+/** Reloads twice and checks the states. */
+async function reloadBesideAnotherHost(project: Project, database: string): Promise<void> {
   project.env["WHERE"] = `${database}?schema=test_${crypto.randomUUID().slice(0, 8)}`;
   await using site = new Site(project, "node vite.js");
   await site.reach("one", { mayBeDown: true });
@@ -388,8 +385,7 @@ async function reloadBesideAnotherHost(project: Project, database: string): Prom
     await site.reach(version);
     // The module prints this line after the reload, and so after any loss.
     await until(() => site.output.match(/The tallies are hosted/g)!.length > at + 1);
-    if (site.output.includes("was lost, because entities.close() has timed out")) return false;
+    assert(!site.output.includes("was lost"), site.output);
     await until(async () => (await addToTallies(site, ++count)).includes(version), "A tally runs the new code");
   }
-  return true;
 }
