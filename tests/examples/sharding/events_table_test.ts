@@ -1,4 +1,4 @@
-// Plays each cell of the table on the page "Cluster sharding", and describes what happens in the table's words.
+// Plays each case of the table on the page "Cluster sharding", and describes what happens in the table's words.
 
 import { assertEquals, assertGreater } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
@@ -164,30 +164,34 @@ const EVENTS: Record<string, (scene: Scene) => Promise<string>> = {
   },
 };
 
-const COLUMNS: Record<string, Setup> = {
+const SETUPS: Record<string, Setup> = {
   "by default": {},
   "with `handover`": { hasHandover: true },
   "with a store": { hasStore: true },
   "with both": { hasHandover: true, hasStore: true },
 };
 
-async function readCell(row: string, column: string): Promise<string | undefined> {
+/** Returns the results of all rows that cover a case. */
+async function readResults(event: string, { hasHandover, hasStore }: Setup): Promise<string[]> {
   const page = await Deno.readTextFile(new URL("../../../examples/guide/actors/cluster_sharding.md", import.meta.url));
   const rows = page.split("\n").map((line) => line.split("|").slice(1).map((cell) => cell.trim()));
-  const header = rows.find((cells) => cells.includes(column))!;
-  return rows.find(([first]) => first === row)?.[header.indexOf(column)];
+  const covers = (cell?: string, isOn?: boolean) => cell === "either" || cell === (isOn ? "yes" : "no");
+  return rows
+    .filter(([events]) => events?.split(" or ").includes(event))
+    .filter(([, handover, store]) => covers(handover, hasHandover) && covers(store, hasStore))
+    .map(([, , , result]) => result!);
 }
 
 for (const [event, play] of Object.entries(EVENTS)) {
-  for (const [column, setup] of Object.entries(COLUMNS)) {
-    Deno.test(`"Cluster sharding" says what ${event} does to a key ${column}`, async () => {
+  for (const [name, setup] of Object.entries(SETUPS)) {
+    Deno.test(`"Cluster sharding" says what ${event} does to a key ${name}`, async () => {
       await using scene = new Scene(setup);
       const isJoin = event === "a join";
       for (const host of isJoin ? "ab" : "abc") await scene.start(host);
       await scene.sim.advance(20_000);
       await scene.write("a", "old");
       if (!isJoin) await scene.narrowToKeysOfC();
-      assertEquals(await play(scene), await readCell(event, column));
+      assertEquals([await play(scene)], await readResults(event, setup));
     });
   }
 }
