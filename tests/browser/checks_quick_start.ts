@@ -4,7 +4,7 @@
  */
 
 import { assertEquals, assertLessOrEqual } from "@std/assert";
-import { blocks, GREETING, HELLO, read } from "../runtimes/pages.ts";
+import { ACTOR_PROGRAMS, GREETING, HELLO, read } from "../runtimes/pages.ts";
 import { bundle } from "./bundle.ts";
 import type { Check } from "./check.ts";
 
@@ -13,7 +13,7 @@ const BUDGET_BYTES = 40 * 1_024;
 
 export const QUICK_START_CHECKS: readonly Check[] = [
   {
-    name: "quick start: the README's ordinary actors run in a page, and the first is as small as the manual says",
+    name: "quick start: ordinary actors run in a page, and the first is as small as the manual says",
     async run({ page }) {
       const tab = await page.context().newPage();
       const run = async (script: string) => {
@@ -23,11 +23,11 @@ export const QUICK_START_CHECKS: readonly Check[] = [
       };
       const hello = await bundle(HELLO);
       assertEquals(await run(hello), GREETING);
-      assertEquals(await run(await bundle(blocks(await read("README.md"), "ts")[1]!)), "Ready!");
+      assertEquals(await run(await bundle(ACTOR_PROGRAMS[1]!.code)), "Ready!");
 
       const gzipped = new Blob([hello]).stream().pipeThrough(new CompressionStream("gzip"));
       const { length } = await new Response(gzipped).bytes();
-      const [, published] = /(\d+) KB\s+gzipped/.exec(await read("README.md"))!;
+      const [, published] = /(\d+) KB\*\* with actors/.exec(await read("README.md"))!;
       console.log(`The quick start has ${length} bytes, gzipped.`);
       assertLessOrEqual(length, BUDGET_BYTES, "The quick start has outgrown its budget");
       assertLessOrEqual(Math.round(length / 1_024), Number(published));

@@ -6,7 +6,7 @@ import { inFolder } from "../support/folder.ts";
 import { HANG_MS } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
 import { forbidPrompts } from "../support/prompts.ts";
-import { readCommands } from "./pages.ts";
+import { readCommands, SHORT_PROGRAMS } from "./pages.ts";
 
 needs("read", "run", "write");
 
@@ -25,35 +25,37 @@ async function type(command: string, cwd: string): Promise<{ stdout: string; std
   return { stdout, stderr };
 }
 
-Deno.test("each program of the README has a command, and prints what the README shows", () =>
-  inFolder(async (folder) => {
-    const readme = await readText("README.md");
-    const project = `${folder}/project`;
-    await Deno.mkdir(project);
-    await Deno.symlink(ROOT, `${folder}/cinema`, { type: "dir" });
-    await type(/^deno link .*/m.exec(readme)![0], project);
+for (const path of ["README.md", SHORT_PROGRAMS]) {
+  Deno.test(`each program of ${path} has a command, and prints what the page shows`, () =>
+    inFolder(async (folder) => {
+      const readme = await readText("README.md");
+      const project = `${folder}/project`;
+      await Deno.mkdir(project);
+      await Deno.symlink(ROOT, `${folder}/cinema`, { type: "dir" });
+      await type(/^deno link .*/m.exec(readme)![0], project);
 
-    // The command of the quick start is part of its installation.
-    const [, command, greeting] = /^(deno run hello\.ts) +# prints: (.*)/m.exec(readme)!;
-    const programs = [...readme.matchAll(/^```ts\n([^]*?)^```\n(?:\n```console\n([^]*?)^```)?/gm)];
-    for (const [index, [, code, shown]] of programs.entries()) {
-      const session = index === 0 ? `$ ${command}\n${greeting}\n` : shown;
-      assert(session !== undefined, `No command follows this program:\n${code}`);
-      for (const [, line, expected] of session.matchAll(/^\$ (.*)\n((?:[^$].*\n)*)/gm)) {
-        await Deno.writeTextFile(`${project}/${line!.split(" ").at(-1)}`, code!);
-        const { stdout, stderr } = await type(line!, project);
-        // Three dots stand for a report in the log.
-        assertEquals((stderr === "" ? "" : "...\n") + stdout, expected, `${line}\n${stderr}`);
+      // The command of the quick start is part of its installation.
+      const [, command, greeting] = /^(deno run hello\.ts) +# prints: (.*)/m.exec(readme)!;
+      const programs = [...(await readText(path)).matchAll(/^```ts\n([^]*?)^```\n(?:\n```console\n([^]*?)^```)?/gm)];
+      for (const [index, [, code, shown]] of programs.entries()) {
+        const session = path === "README.md" && index === 0 ? `$ ${command}\n${greeting}\n` : shown;
+        assert(session !== undefined, `No command follows this program:\n${code}`);
+        for (const [, line, expected] of session.matchAll(/^\$ (.*)\n((?:[^$].*\n)*)/gm)) {
+          await Deno.writeTextFile(`${project}/${line!.split(" ").at(-1)}`, code!);
+          const { stdout, stderr } = await type(line!, project);
+          // Three dots stand for a report in the log.
+          assertEquals((stderr === "" ? "" : "...\n") + stdout, expected, `${line}\n${stderr}`);
+        }
       }
-    }
-  }));
+    }));
+}
 
-Deno.test("the tasks and files that the README's commands name exist", async () => {
-  const readme = await readText("README.md");
+Deno.test("the tasks and files that the commands of the README, the tests and the benchmarks name exist", async () => {
+  const text = (await Promise.all(["README.md", "tests/README.md", "bench/README.md"].map(readText))).join("\n");
   const { tasks } = JSON.parse(await readText("deno.json"));
-  const named = Array.from(readme.matchAll(/deno\S* task ([\w:]+)/g), ([, name]) => name!);
+  const named = Array.from(text.matchAll(/deno\S* task ([\w:]+)/g), ([, name]) => name!);
   assertEquals(named.filter((name) => !(name in tasks)), []);
-  const files = readme.match(/^deno (?:test|bench) .*/gm)!.flatMap((line) => line.match(/\S+\.ts/g) ?? []);
+  const files = text.match(/deno (?:test|bench) [^`\n]*/g)!.flatMap((line) => line.match(/\S+\.ts/g) ?? []);
   assertEquals(files.filter((path) => !isThere(path)), []);
 });
 

@@ -28,6 +28,7 @@ await import("../process/kill_test.ts");
 await import("../process/workflow_kill_test.ts");
 await import("../security/downgrade_test.ts");
 await import("../tidy/ci_test.ts");
+await import("../tidy/figures_test.ts");
 await import("../tidy/releases_test.ts");
 await import("../tidy/tidy_test.ts");
 await import("../tools/tasks_test.ts");

@@ -3,6 +3,7 @@
 import { assert } from "@std/assert";
 import { readSources, ROOT } from "../../.tools/lint/source_tree.ts";
 import { withInlineTests } from "../examples/inline_tests.ts";
+import { SHORT_PROGRAMS } from "../examples/pages.ts";
 
 /** Reads a file of the repository. */
 export function read(path: string): Promise<string> {
@@ -20,6 +21,17 @@ const install = await read("examples/guide/install.md");
 /** The quick start, and what it prints. */
 export const HELLO: string = blocks(readme, "ts")[0]!;
 export const GREETING: string = /^deno run hello\.ts +# prints: (.*)$/m.exec(readme)![1]!;
+
+const shortPrograms = await read(SHORT_PROGRAMS);
+
+/** The quick start and the programs that continue it, which have only ordinary actors, each with its last line. */
+export const ACTOR_PROGRAMS: readonly { readonly code: string; readonly lastLine: string }[] = [
+  { code: HELLO, lastLine: GREETING },
+  ...blocks(shortPrograms, "ts").map((code, index) => ({
+    code,
+    lastLine: blocks(shortPrograms, "console")[index]!.trim().split("\n").at(-1)!,
+  })),
+];
 
 /** A durable counter in `data/counters.db`, which prints one more with each run. */
 export const COUNTER: string = blocks(await read("examples/guide/durable_actors/durable_actors.md"), "ts")[0]!;

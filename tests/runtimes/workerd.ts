@@ -4,7 +4,7 @@ import { assert, assertEquals } from "@std/assert";
 import { Entities } from "@cinema/cinema/durable";
 import { freePort } from "../../.tools/postgres/server.ts";
 import { until } from "../support/patience.ts";
-import { blocks, GREETING, HELLO, read } from "./pages.ts";
+import { ACTOR_PROGRAMS, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 import { CHECKS } from "./workerd/checks.ts";
 import { openGateway } from "./workerd/gateway.ts";
@@ -43,15 +43,6 @@ function configOf(date: string, port: number, gatewayPort: number): string {
     );`;
 }
 
-/** The README's programs that import only the main entry point, each with the last line that it prints. */
-async function readmePrograms(): Promise<{ code: string; expected: string }[]> {
-  const readme = await read("README.md");
-  return blocks(readme, "ts").filter((code) => !code.includes("@cinema/cinema/")).map((code) => {
-    const output = code === HELLO ? GREETING : blocks(readme.slice(readme.indexOf(code)), "console")[0]!;
-    return { code, expected: output.trim().split("\n").at(-1)! };
-  });
-}
-
 /** Moves a program's statements into a function, because a Worker may set timers only during a request. */
 function asModule(name: string, code: string): string {
   const [imports] = /^import [^;]*;/.exec(code)!;
@@ -70,13 +61,12 @@ async function bundle(project: Project): Promise<Map<string, unknown>> {
   let entry = `import { CHECKS } from "./checks.ts"; import { ActorHost, fetch, programs } from "./worker.ts";
     Object.assign(programs, CHECKS, { hasNode: { run: async () => "process" in globalThis } });
     export { ActorHost }; export default { fetch };`;
-  const programs = await readmePrograms();
-  assert(programs.length >= 3);
-  for (const [index, { code, expected }] of programs.entries()) {
-    const name = `program ${index + 1} of the README prints what it shows`;
+  assert(ACTOR_PROGRAMS.length >= 3);
+  for (const [index, { code, lastLine }] of ACTOR_PROGRAMS.entries()) {
+    const name = `short program ${index + 1} prints what the manual shows`;
     await project.write({ [`readme_${index}.ts`]: asModule(name, code) });
     entry += `import "./readme_${index}.ts";`;
-    results.set(name, expected);
+    results.set(name, lastLine);
   }
   await project.write({
     "entry.js": entry,

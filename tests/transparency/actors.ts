@@ -17,7 +17,7 @@ import {
 } from "@cinema/cinema";
 import { drain, type Drained, streamOf } from "./observe.ts";
 
-/** The Egg of the README. */
+/** The Egg of "Two short programs". */
 export class Egg extends MethodActor {
   boil({ ms }: { ms: number }, ctx: ContextOf<Egg>): void {
     ctx.runLater(ms, { type: "ring" });
@@ -27,7 +27,7 @@ export class Egg extends MethodActor {
   }
 }
 
-/** The Cook of the README. */
+/** The Cook of "Two short programs". */
 export class Cook extends MethodActor {
   order(_: object, ctx: ContextOf<Cook>): AddrOf<Egg> {
     return ctx.spawnChild(() => new Egg());

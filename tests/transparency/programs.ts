@@ -21,7 +21,7 @@ const FILE_CHUNKS = [1, 0, 1_023, 65_536, 3, 200_000].map((size) =>
 
 export const PROGRAMS: readonly Program[] = [
   {
-    name: "the README's Cook returns an Egg, which boils and ends",
+    name: "the manual's Cook returns an Egg, which boils and ends",
     async run({ start }) {
       const egg = await ask(await start(Cook)).order();
       const wasAlive = egg.isAlive;

@@ -4,14 +4,11 @@
  */
 
 import { assertEquals, assertLess, assertMatch } from "@std/assert";
-import { blocks, GREETING, read } from "../../runtimes/pages.ts";
+import { ACTOR_PROGRAMS } from "../../runtimes/pages.ts";
 import { bundle, bundleFile } from "../bundle.ts";
 import type { EngineCheck } from "./check.ts";
 import type { DrivenBrowser } from "./driven_browser.ts";
 import { RECORDER, respond, serve } from "./site.ts";
-
-/** The last line that each of the README's programs with only ordinary actors prints. */
-const LAST_LINES = [GREETING, "Ready!", "42"];
 
 /** Runs the script `program` in a worker, and prints what that has printed. */
 const WORKER_HOST = `
@@ -19,12 +16,6 @@ const WORKER_HOST = `
   worker.onmessage = ({ data }) => data.forEach((line) => console.log(line));
   worker.onerror = ({ message }) => console.log("Uncaught " + message);
 `;
-
-async function readmePrograms(): Promise<string[]> {
-  const programs = blocks(await read("README.md"), "ts").filter((code) => !code.includes("@cinema/cinema/"));
-  assertEquals(programs.length, LAST_LINES.length);
-  return programs;
-}
 
 /** Opens the page with the trials, and returns the result of one. */
 async function runTrial(browser: DrivenBrowser, name: string): Promise<unknown> {
@@ -37,15 +28,15 @@ async function runTrial(browser: DrivenBrowser, name: string): Promise<unknown> 
 
 export const ACTOR_CHECKS: readonly EngineCheck[] = [
   {
-    name: "actors: the README's programs run as they are printed, in a page and in a worker",
+    name: "actors: the short programs run as they are printed, in a page and in a worker",
     async run(browser) {
-      for (const [index, source] of (await readmePrograms()).entries()) {
-        const page = await bundle(`${source}console.log("end");`);
+      for (const { code, lastLine } of ACTOR_PROGRAMS) {
+        const page = await bundle(`${code}console.log("end");`);
         const program = `${RECORDER}${page};postMessage(printed);`;
         using site = serve((request) => respond(request, { page, program, host: WORKER_HOST }));
         for (const path of ["page", "host"]) {
           await browser.goto(`${site.origin}/${path}`);
-          await browser.reaches("printed.slice(-2)", [LAST_LINES[index], "end"]);
+          await browser.reaches("printed.slice(-2)", [lastLine, "end"]);
         }
       }
     },
