@@ -1,4 +1,15 @@
+import { ends } from "./ends/checker.ts";
+import { local } from "./local/checker.ts";
+import { members } from "./members/checker.ts";
+import { messages } from "./messages/checker.ts";
+import { resends } from "./resends/checker.ts";
 import type { Checker } from "./runner/checker.ts";
 
 /** All checkers. The gate, the slow suite and the table of guarantees find them here. */
-export const CHECKERS: readonly Checker[] = [];
+export const CHECKERS: readonly Checker[] = [
+  local,
+  messages,
+  resends,
+  ends,
+  members,
+];

@@ -36,7 +36,7 @@ export async function play(checker: Checker, plan: Plan): Promise<Played> {
   // The runtime reports unhandled rejections only between tasks.
   await new Promise((resolve) => setTimeout(resolve));
   removeEventListener("unhandledrejection", onRejection);
-  setLogger(undefined);
+  setLogger(() => "The processes that a run has killed log their last counts of repeats when the real one exits");
   assertDeclared(checker, history);
   return { plan, history };
 }

@@ -1,0 +1,41 @@
+/**
+ * The laws of watches and streams between processes.
+ * @module
+ */
+
+import type { History } from "../runner/history.ts";
+import { isFirstStart } from "../world/calm.ts";
+import type { Fleet } from "../world/fleet.ts";
+
+export const LAWS = {
+  "one notice": "A watcher is notified once when the actor or its process has ended.",
+  "a notice is true": 'A notice gives the reason why the actor has ended, or "node-down" after a fault.',
+  "a notice follows the tells": "A watcher handles an actor's tells before the notice of its end.",
+  "whole or failed": "A stream that ends without an error has had all its chunks, and its source has not failed.",
+  "chunks in order": "The chunks of a stream arrive whole, once and in order.",
+  "a stream fails only for a reason": "A stream fails only at a fault, or after the last chunk of a source that fails.",
+  "a reader gets an end": "Long after the last fault, no reader still waits.",
+  "a source is released": "Long after the last fault, each source that was sent has ended or was cancelled.",
+} as const;
+
+export const EXCUSES = {
+  "a fault lets a notice overtake": "unless a connection fails or a node leaves",
+  "node-down is reported for an actor that lives": "does not prove that the actor has ended",
+  "a watch of a name is less exact": "a watch of a name",
+} as const;
+
+export type EndsHistory = History<keyof typeof LAWS, keyof typeof EXCUSES>;
+
+/** How long a fault can affect a call after its end: a silence, an outage and a backoff. */
+const AFTERMATH_MS = 30_000;
+
+/** A pause or a stall of this length must change nothing. */
+const HARMLESS_MS = 100;
+
+/** Whether no fault can have affected a call between two times. */
+export function isCalm(fleet: Fleet, from: number, to: number = fleet.sim.now): boolean {
+  return fleet.troublesIn(from - AFTERMATH_MS, to).every((trouble) => {
+    const onlyDelays = trouble.kind === "pause" || trouble.kind === "stall";
+    return isFirstStart(trouble) || (onlyDelays && trouble.to - trouble.from <= HARMLESS_MS);
+  });
+}

@@ -1,0 +1,107 @@
+import { Rejection } from "@cinema/cinema";
+import type { Fleet } from "../world/fleet.ts";
+import type { Run } from "../world/run.ts";
+import { type EndsHistory, isCalm, type LAWS } from "./laws.ts";
+import type { StreamPlan } from "./plan.ts";
+
+export type Chunks = ReadableStream<{ readonly index: number; readonly padding: string }>;
+
+/** One stream between processes, with its source and its reader, and the judge of what the reader gets. */
+export class Transfer {
+  readonly plan: StreamPlan;
+  /** Whether a depot has restarted since the transfer began, which ends its reply streams. */
+  hasMetRestart = false;
+  readonly #name: string;
+  readonly #fleet: Fleet;
+  readonly #history: EndsHistory;
+  /** Set until the source has ended or was cancelled. */
+  #openSource: { readonly run: Run; readonly stream: Chunks } | undefined;
+  /** Set while the stream is being read. */
+  #readerRun: Run | undefined;
+  #readCount = 0;
+
+  constructor(name: string, plan: StreamPlan, fleet: Fleet) {
+    this.#name = name;
+    this.plan = plan;
+    this.#fleet = fleet;
+    this.#history = fleet.history;
+  }
+
+  note(text: string): void {
+    this.#history.note(this.#name, text);
+  }
+
+  source(run: Run): Chunks {
+    const { chunks, bytes, sourceMs, fails } = this.plan;
+    let index = 0;
+    const stream: Chunks = new ReadableStream({
+      pull: async (controller) => {
+        if (sourceMs > 0) await run.sleep(sourceMs);
+        if (this.#openSource === undefined) return;
+        if (index < chunks) return controller.enqueue({ index: index++, padding: "x".repeat(bytes) });
+        this.#openSource = undefined;
+        if (fails) controller.error(new Rejection("The source has failed"));
+        else controller.close();
+      },
+      cancel: (reason) => {
+        this.#openSource = undefined;
+        this.note(`is cancelled at its source: ${reason}`);
+      },
+    }, { highWaterMark: 0 });
+    this.#openSource = { run, stream };
+    this.note(`has its source on ${run.name}`);
+    return stream;
+  }
+
+  /** Reads the stream as the plan says. Never rejects. */
+  async read(stream: Chunks, run: Run): Promise<void> {
+    this.#readerRun = run;
+    this.note(`is read on ${run.name}`);
+    await this.#readChunks(stream, run).catch((error) => this.#judgeFailure(error));
+    this.#readerRun = undefined;
+  }
+
+  /** Long after the last fault, neither end may still wait. */
+  judgeRest(): void {
+    if (this.#readerRun?.state === "up") this.#violate("a reader gets an end", "still waits");
+    // A source that was never locked still belongs to its maker.
+    if (this.#openSource?.run.state === "up" && this.#openSource.stream.locked) {
+      this.#violate("a source is released", "is still open at its source");
+    }
+  }
+
+  async #readChunks(stream: Chunks, run: Run): Promise<void> {
+    const { chunks, bytes, readerMs, fails, cancelAfter } = this.plan;
+    const reader = stream.getReader();
+    while (this.#readCount !== cancelAfter) {
+      const { done, value } = await reader.read();
+      if (done) {
+        this.#history.count("streams whole");
+        if (fails || this.#readCount !== chunks) this.#violate("whole or failed", "has ended");
+        return;
+      }
+      if (value.index !== this.#readCount || value.padding.length !== bytes) {
+        this.#violate("chunks in order", `has chunk ${value.index}`);
+      }
+      this.#readCount++;
+      if (readerMs > 0) await run.sleep(readerMs);
+    }
+    this.#history.count("streams cancelled");
+    await reader.cancel().catch(() => "The stream has failed already");
+  }
+
+  #judgeFailure(error: unknown): void {
+    const isOfSource = error instanceof Rejection;
+    this.note(`fails after ${this.#readCount} chunks: ${error}`);
+    this.#history.count(isOfSource ? "streams failed" : "streams cut");
+    const hasReason = isOfSource
+      ? this.#readCount === this.plan.chunks
+      : this.hasMetRestart || !isCalm(this.#fleet, this.plan.at);
+    if (!hasReason) this.#violate("a stream fails only for a reason", `fails with ${error}`);
+  }
+
+  #violate(law: keyof typeof LAWS, text: string): void {
+    const whole = `${this.#name} ${text}, after ${this.#readCount} chunks: ${JSON.stringify(this.plan)}`;
+    this.#history.violate(law, whole, this.#name);
+  }
+}

@@ -1,0 +1,15 @@
+import type { Checker } from "../runner/checker.ts";
+import { EXCUSES, LAWS } from "./laws.ts";
+import { draw, type Setup, simplify, type Step } from "./plan.ts";
+import { Scene } from "./scene.ts";
+
+/** Plays random supervision trees in one process: turns, order, timeouts, hooks, watches, lookups and leftovers. */
+export const local: Checker<Setup, Step> = {
+  name: "local",
+  laws: LAWS,
+  excuses: EXCUSES,
+  seeds: { gate: 60, slow: 3_000 },
+  draw,
+  simplify,
+  play: ({ setup, steps }, history) => new Scene(setup, history).play(steps),
+};

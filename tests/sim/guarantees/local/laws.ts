@@ -1,0 +1,185 @@
+/**
+ * The laws of actors in one process, and the judge that applies them.
+ * @module
+ */
+
+import type { History } from "../runner/history.ts";
+import type { Blueprint, Setup } from "./plan.ts";
+import type { Instance, Life, Receipt, Turn } from "./records.ts";
+
+export const LAWS = {
+  "one turn at a time": "A handler or hook begins only when the previous one has finished or was abandoned.",
+  "no turn after the end": "An instance runs nothing after its `stopped` hook, its restart or its actor's end.",
+  "order": "The messages of one sender are handled in the order in which it sent them.",
+  "at most once": "No message is handled twice, not even one whose handler has failed.",
+  "an accepted message is handled": "An actor that lives and is idle has handled all that it has accepted.",
+  "a lost tell is reported": "A tell that was sent and not handled is one dead letter.",
+  "not-delivered is true": "A message that was refused is never handled.",
+  "handled is true": "A message whose outcome says so has been handled.",
+  "every send settles": "After the shutdown, no sender still waits.",
+  "timeouts hold": "A send settles within its timeout.",
+  "a stop ends in time": "A stop takes no longer than the timeouts of the actor and its children allow.",
+  "a shutdown ends in time": "A shutdown ends within its timeout.",
+  "stopped runs once": "Each instance that has started runs `stopped` once.",
+  "children end first": "An actor's children end before its `stopped` hook and before itself.",
+  "one notice": "A watcher is notified once, and only after the end.",
+  "a notice follows the messages": "A watcher handles what an actor has sent before the notice of its end.",
+  "timers end with their instance": "A timer, a pipe or an attached stream never reaches a later instance.",
+  "a cut stream fails": "A reply stream that a stop cuts short does not look complete.",
+  "lookup": "`system.lookup` does not return an actor that has ended.",
+  "a shutdown leaves nothing": "After a shutdown, no actor, timer or stream is left.",
+} as const;
+
+export const EXCUSES = {
+  "an abandoned handler goes on": "finishes, or is abandoned, before the next starts",
+  "an abandoned instance skips stopped": "Unless a handler is abandoned",
+  "a restart ends children without a notice": "the children that its own restart ends",
+} as const;
+
+export type Law = keyof typeof LAWS;
+export type LocalHistory = History<Law, keyof typeof EXCUSES>;
+
+const ASK_TIMEOUT_MS = 5_000;
+
+/** The results after which a message may be handled. */
+const NOT_REFUSED = ["sent", "handled", "unknown", "cancelled", "pipe failed"];
+
+/** Judges each event of a scene when it happens, and the whole scene when it rests and when it is over. */
+export class Judge {
+  shutdownAt: number = Number.POSITIVE_INFINITY;
+  readonly #setup: Setup;
+  readonly #history: LocalHistory;
+
+  constructor(setup: Setup, history: LocalHistory) {
+    this.#setup = setup;
+    this.#history = history;
+  }
+
+  violate(law: Law, life: Life, text: string, other?: Life): void {
+    this.#history.violate(law, `${life.name} ${text}`, life.name, other?.name ?? "");
+  }
+
+  /** Whether the runtime may have given up waiting for a turn. */
+  mayBeAbandoned({ instance: { life, abortedAt }, what, beganAt }: Turn): boolean {
+    const now = this.#history.now();
+    const { stopTimeout, handlerTimeout = Infinity } = life.blueprint.options;
+    if (now >= this.shutdownAt + this.#setup.shutdown.timeout) return true;
+    let askedAt = Math.min(abortedAt, beganAt + handlerTimeout, this.shutdownAt);
+    // A drain aborts the signal only when its time is up, so the stops of all ancestors count too.
+    for (let above: Life | undefined = life; above !== undefined; above = above.parent?.life) {
+      if (above.isHurried) return true;
+      askedAt = Math.min(askedAt, above.stopAskedAt, above.parent?.abortedAt ?? Infinity);
+    }
+    return now >= (what === "stopped" ? beganAt : askedAt) + stopTimeout;
+  }
+
+  turnBegins(instance: Instance, what: string): void {
+    const { life } = instance;
+    for (const turn of life.turns) {
+      if (this.mayBeAbandoned(turn)) this.#history.excuse("an abandoned handler goes on");
+      else this.violate("one turn at a time", life, `began ${what} during ${turn.what}`);
+    }
+    const isOld = instance.stops > 0 || instance !== life.instances.at(-1);
+    if (life.hasEnded) this.violate("no turn after the end", life, `began ${what} after its end`);
+    else if (isOld && what !== "stopped") this.violate("no turn after the end", life, `began ${what} when replaced`);
+  }
+
+  /** `listed` are the addresses that the instance's context still lists as children. */
+  stoppedBegins({ life, starts, stops, children }: Instance, listed: readonly object[]): void {
+    if (stops !== 1 || starts !== 1) this.violate("stopped runs once", life, `has ${starts} starts and ${stops} stops`);
+    // `closed` resolves a microtask after the end, but a context stops listing a child immediately.
+    const living = children.find((child) => listed.includes(child.addr) || this.#isRunning(child));
+    if (living) this.violate("children end first", life, `ran stopped before ${living.name} had ended`, living);
+  }
+
+  noticeArrives(watcher: Life, ended: Life): void {
+    const state = watcher.watches.get(ended);
+    this.#history.count("notices");
+    if (state !== "owed") this.violate("one notice", watcher, `was told of ${ended.name}, which is ${state}`, ended);
+    if (this.#isRunning(ended)) this.violate("one notice", watcher, `was told of ${ended.name}, which lives`, ended);
+  }
+
+  messageArrives({ id, job, from, to, lane, isFromLiving, handledCount }: Receipt): void {
+    if (handledCount > 0) this.violate("at most once", to, `handled #${id} again`);
+    if (id < (to.latest.get(lane) ?? 0)) this.violate("order", to, `handled #${id} after a later one`, from);
+    // A pipe sends its chunks by itself, some time after the actor has started it.
+    if (from === undefined || job.way === "write" || !to.mourned.has(from)) return;
+    if (!isFromLiving) return this.#history.excuse("an abandoned handler goes on");
+    this.violate("a notice follows the messages", to, `handled #${id} after the end of ${from.name}`, from);
+  }
+
+  actorEnds(life: Life): void {
+    const orphan = life.instances.flatMap(({ children }) => children).find(({ hasEnded }) => !hasEnded);
+    if (orphan) this.violate("children end first", life, `has ended before ${orphan.name}`, orphan);
+    const tookMs = this.#history.now() - life.stopAskedAt;
+    if (tookMs > this.#stopMsMax(life.blueprint)) {
+      this.violate("a stop ends in time", life, `took ${tookMs} ms to stop`);
+    }
+  }
+
+  /** After a long quiet time, an idle actor has handled all that it has accepted, and has all its notices. */
+  sceneRests(lives: readonly Life[], receipts: readonly Receipt[]): void {
+    const living = lives.filter(({ hasEnded }) => !hasEnded);
+    // An actor that hangs is not idle, and a `started` hook that hangs holds up the restart of its whole group.
+    if (living.some((life) => [...life.turns].some(({ instance }) => instance === life.instances.at(-1)))) return;
+    for (const life of living) {
+      this.#history.count("actors at rest");
+      if (life.stopAskedAt < Infinity) this.violate("a stop ends in time", life, "still lives");
+      for (const [other, state] of life.watches) {
+        if (state !== "owed" || !other.hasEnded) continue;
+        const isOldChild = other.parent?.life === life && other.parent !== life.instances.at(-1);
+        if (isOldChild) this.#history.excuse("a restart ends children without a notice");
+        else this.violate("one notice", life, `was never told of ${other.name}`, other);
+      }
+    }
+    for (const { id, to, result = "sent", handledCount } of receipts) {
+      if (to.hasEnded || handledCount > 0 || result !== "sent") continue;
+      this.violate("an accepted message is handled", to, `lives, and has not handled #${id}`);
+    }
+  }
+
+  sceneIsOver(lives: readonly Life[], receipts: readonly Receipt[], shutdownMs: number): void {
+    if (shutdownMs > this.#setup.shutdown.timeout) {
+      this.#history.violate("a shutdown ends in time", `It took ${shutdownMs} ms`, ...lives.map(({ name }) => name));
+    }
+    for (const instance of lives.flatMap(({ instances }) => instances)) this.#judgeHooks(instance);
+    for (const receipt of receipts) this.#judgeReceipt(receipt);
+  }
+
+  /** Whether an actor has not ended. It may be stopping. */
+  #isRunning(life: Life): boolean {
+    return life.addr.isAlive || [...life.turns].some((turn) => !this.mayBeAbandoned(turn));
+  }
+
+  /** The longest time that the stop of an actor may take: its handler, its children in turn, and its hook. */
+  #stopMsMax(blueprint: Blueprint): number {
+    const { actors } = this.#setup;
+    const children = actors.filter(({ parent }) => parent === actors.indexOf(blueprint));
+    const childrenMs = children.reduce((sum, child) => sum + this.#stopMsMax(child), 0);
+    return 2 * blueprint.options.stopTimeout + childrenMs;
+  }
+
+  #judgeHooks(instance: Instance): void {
+    const { life, starts, stops, hasOverrun } = instance;
+    this.#history.count("instances");
+    if (starts > 1) this.violate("stopped runs once", life, "ran started twice in one instance");
+    if (stops >= starts) return;
+    const mayBeAbandoned = hasOverrun || [...life.turns].some((turn) => turn.instance === instance);
+    if (mayBeAbandoned) this.#history.excuse("an abandoned instance skips stopped");
+    else this.violate("stopped runs once", life, "has skipped stopped");
+  }
+
+  #judgeReceipt({ id, job, to, sentAt, settledAt = Infinity, result, handledCount, deadLetters }: Receipt): void {
+    this.#history.count(`${job.way} ${result}`);
+    if (result === undefined) return this.violate("every send settles", to, `has left #${id} open`);
+    const timeout = job.way === "write" ? Infinity : job.timeout ?? (job.way === "ask" ? ASK_TIMEOUT_MS : Infinity);
+    if (settledAt > sentAt + timeout) this.violate("timeouts hold", to, `has settled #${id} late`);
+    if (handledCount > 0) {
+      if (!NOT_REFUSED.includes(result)) this.violate("not-delivered is true", to, `has handled #${id}: ${result}`);
+    } else if (result === "handled") {
+      this.violate("handled is true", to, `never handled #${id}`);
+    } else if (result === "sent" && deadLetters.length !== 1) {
+      this.violate("a lost tell is reported", to, `has reported #${id} ${deadLetters.length} times`);
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * The laws of members, and the judge of what nodes say about each other.
+ * @module
+ */
+
+import type { History } from "../runner/history.ts";
+import type { Fleet, Trouble } from "../world/fleet.ts";
+import type { Run } from "../world/run.ts";
+
+export const LAWS = {
+  "names agree": "Long after the last fault, every node knows and reaches exactly the holders of each name.",
+  "the dead are declared down": "Once the faults are over, every node declares a killed member down in time.",
+  "a healthy node is not down":
+    "A node is declared down only if it was killed, paused or cut off, however busy any is.",
+  "a leaver has not failed": "A node that leaves is not reported as down.",
+  "gossip stays small": "The nodes do not answer each other without end.",
+} as const;
+
+export const EXCUSES = {
+  "an observer misses a leave": "misses the announcement",
+  "a joining node sees two identities of a restarted one": "joins while the leaver restarts",
+} as const;
+
+export type MembersHistory = History<keyof typeof LAWS, keyof typeof EXCUSES>;
+
+/** How long after a fault its suspicion can still time out. */
+const AFTERMATH_MS = 40_000;
+
+/** A probe of the member, and the longest suspicion of the preset "lan". */
+const DETECTION_MS = 35_000;
+
+/** A node survives a pause of this length. */
+const HARMLESS_PAUSE_MS = 1_000;
+
+/** A connection among a few nodes with a few names carries far less. */
+const BYTES_MAX = 1_000_000;
+
+/** Judges the report of `observer` that `host` is down. */
+export function judgeDown(fleet: Fleet, history: MembersHistory, observer: Run, host: string): void {
+  const { now } = fleet.sim;
+  const runs = fleet.runs.filter((run) => run.host === host);
+  const wasUnreachable = fleet.troublesIn(now - AFTERMATH_MS, now)
+    .some((trouble) => trouble.kind === "partition" || isLongPause(trouble, host));
+  if (wasUnreachable || runs.some(({ state }) => state === "killed")) return;
+  const text = `${observer.name} has declared ${host} down`;
+  const about = [host, ...runs.map(({ name }) => name)];
+  const leaver = runs.findLast(({ leavesAt }) => leavesAt <= now && leavesAt > now - AFTERMATH_MS);
+  if (leaver === undefined) return history.violate("a healthy node is not down", text, ...about);
+  const mayHaveMissed = fleet.troublesIn(leaver.leavesAt, now)
+    .some((trouble) => trouble.kind === "forget" || isLongPause(trouble, observer.host));
+  if (mayHaveMissed) return history.excuse("an observer misses a leave");
+  const areBothStarting = observer.state === "starting" && fleet.runOf(host)?.state === "starting";
+  if (areBothStarting) return history.excuse("a joining node sees two identities of a restarted one");
+  history.violate("a leaver has not failed", text, ...about);
+}
+
+/** Judges the lists of members now. `busyUntil` is when the last backlog ends, which slows the detection down. */
+export function judgeDetection(fleet: Fleet, history: MembersHistory, busyUntil: number): void {
+  const { now } = fleet.sim;
+  if (fleet.troublesIn(now - DETECTION_MS, now).length > 0 || busyUntil > now - DETECTION_MS) return;
+  const dead = fleet.runs.filter(({ state, host }) => state === "killed" && fleet.runOf(host) === undefined);
+  for (const { name, node } of fleet.living) {
+    for (const { id, status } of node.members) {
+      if (!dead.some(({ host }) => host === id) || (status !== "up" && status !== "suspect")) continue;
+      history.violate("the dead are declared down", `${id} is ${status} for ${name}`, id);
+    }
+  }
+}
+
+/** Throws at a storm of gossip, because such a history would take very long to play to its end. */
+export function judgeTraffic(fleet: Fleet, history: MembersHistory): void {
+  const noisy = fleet.living.find(({ taps }) => [...taps].some(({ bytes }) => bytes > BYTES_MAX));
+  if (noisy === undefined) return;
+  history.violate("gossip stays small", `A connection of ${noisy.name} has carried over ${BYTES_MAX} bytes`);
+  throw new Error("The history ends at a storm of gossip");
+}
+
+function isLongPause({ kind, hosts, from, to }: Trouble, host: string): boolean {
+  return kind === "pause" && hosts.includes(host) && to - from > HARMLESS_PAUSE_MS;
+}

@@ -1,0 +1,42 @@
+import type { Checker } from "../runner/checker.ts";
+import { Fleet, FLEET_LAWS } from "../world/fleet.ts";
+import { Desks } from "./desks.ts";
+import { AFTERMATH_MS, EXCUSES, LAWS } from "./laws.ts";
+import { Ledger } from "./ledger.ts";
+import { judgeOrder, judgeOwners } from "./order.ts";
+import { judgeOutcomes } from "./outcomes.ts";
+import { draw, type Setup, simplify, type Step } from "./plan.ts";
+import { Senders } from "./senders.ts";
+
+/** Sends random messages on every path between processes while faults happen, and accounts for each of them. */
+export const messages: Checker<Setup, Step> = {
+  name: "messages",
+  laws: { ...LAWS, ...FLEET_LAWS },
+  excuses: EXCUSES,
+  seeds: { gate: 4, slow: 300 },
+  draw,
+  simplify,
+  async play({ seed, setup, steps }, history) {
+    const ledger = new Ledger(history);
+    const desks = new Desks(setup, ledger, history);
+    const senders = new Senders(ledger, history);
+    const fleet = new Fleet(seed, setup, history, desks);
+    for (const step of steps) {
+      if (step.kind === "burst") {
+        fleet.inProcess(step.at, step.host, (run) => senders.sendBurst(run, step));
+      } else if (step.kind === "stop desk" || step.kind === "take name") {
+        fleet.inProcess(step.at, step.host, (run) => desks.change(run, step, fleet.living));
+      } else {
+        fleet.at(step.at, () => fleet.inject(step));
+      }
+    }
+    await fleet.play();
+    await fleet.advance(AFTERMATH_MS);
+    await senders.probeAllPaths(fleet);
+    await fleet.close();
+    const evidence = { setup, fleet, ledger, history };
+    judgeOutcomes(evidence);
+    judgeOrder(evidence);
+    if (setup.entities === "with store") judgeOwners(evidence);
+  },
+};

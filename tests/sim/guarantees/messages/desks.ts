@@ -1,0 +1,145 @@
+/**
+ * The receiving side: each process has a quick and a slow desk, which it offers on every path.
+ * @module
+ */
+
+import {
+  type AddrOf,
+  type ContextOf,
+  LateReply,
+  type MessagesOf,
+  MethodActor,
+  Rejection,
+  SupervisorStrategy,
+} from "@cinema/cinema";
+import { type Entities, type Entity, entity } from "@cinema/cinema/durable";
+import { type Protocol, protocol, type RemoteClient } from "@cinema/cinema/remote";
+import type { History } from "../runner/history.ts";
+import { follow } from "../world/fleet.ts";
+import type { Run, Workload } from "../world/run.ts";
+import type { Ledger } from "./ledger.ts";
+import type { DeskChange, Setup } from "./plan.ts";
+
+/** How long a late reply takes. */
+const LATE_REPLY_MS = 700;
+
+/** Records each note in the ledger, and then works and ends as the note's draft says. */
+export class Desk extends MethodActor {
+  readonly #ledger: Ledger;
+  readonly #run: Run;
+  readonly #key: string | undefined;
+
+  constructor(ledger: Ledger, run: Run, key?: string) {
+    super();
+    this.#ledger = ledger;
+    this.#run = run;
+    this.#key = key;
+  }
+
+  async note({ id }: { id: number; padding: string }, ctx: ContextOf<Desk>): Promise<number | LateReply<number>> {
+    const where = { run: this.#run, actor: ctx.address, key: this.#key };
+    const { burst: { workMs }, draft: { end } } = this.#ledger.handle(id, where);
+    if (workMs > 0) await ctx.sleep(workMs);
+    if (end === "throw") throw new Error("A bug");
+    if (end === "reject") throw new Rejection("No", id);
+    if (end === "stop" && workMs > 0) ctx.stop();
+    if (end !== "late") return id;
+    const reply = new LateReply<number>();
+    this.#run.sleep(LATE_REPLY_MS).then(() => reply.resolve(id));
+    return reply;
+  }
+
+  address(_: object, ctx: ContextOf<Desk>): AddrOf<Desk> {
+    return ctx.address;
+  }
+
+  ping(): void {}
+}
+
+const METHODS = ["note", "address", "ping"] as const;
+const RESTART = SupervisorStrategy.restart(Infinity, 1_000);
+const MAILBOXES = { quick: {}, slow: { capacity: 2 } };
+
+export const DESK_PROTOCOL: Protocol<MessagesOf<Desk>> = protocol(Desk, METHODS);
+export const DESK_KINDS: Record<"quick" | "slow", Entity<MessagesOf<Desk>>> = {
+  quick: entity<Desk>("quick"),
+  slow: entity<Desk>("slow"),
+};
+
+/** Starts the desks of each process, and copies each report of a lost message into the ledger. */
+export class Desks implements Workload {
+  readonly #setup: Setup;
+  readonly #ledger: Ledger;
+  readonly #history: History;
+  /** By the name of the process and the speed. */
+  readonly #desks: Map<string, AddrOf<Desk>> = new Map();
+
+  constructor(setup: Setup, ledger: Ledger, history: History) {
+    this.#setup = setup;
+    this.#ledger = ledger;
+    this.#history = history;
+  }
+
+  started(run: Run): void {
+    follow(run.system.events, (event) => {
+      if (event.kind === "dead-letter") this.#ledger.deadLetter(event, event.reason, run);
+    });
+    follow(run.node.events, (event) => {
+      if (event.kind === "dead-letter") this.#ledger.deadLetter(event, event.outcome, run);
+      if ("member" in event) this.#history.note("members", `${run.name}: ${event.member.id} is ${event.kind}`);
+    });
+    run.node.expose(Desk, METHODS);
+    run.server?.expose(Desk, METHODS);
+    this.#keepDesk(run, "quick");
+    this.#keepDesk(run, "slow");
+  }
+
+  connected(client: RemoteClient, run: Run): void {
+    follow(client.events, (event) => {
+      if (event.kind === "dead-letter") this.#ledger.deadLetter(event, event.outcome, run);
+    });
+  }
+
+  opened(entities: Entities, run: Run): void {
+    const { isExclusive: exclusive, restartsKeys } = this.#setup;
+    const options = { exclusive, always: ["singleton"], idleTimeout: 2_000, ...restartsKeys && { strategy: RESTART } };
+    for (const speed of ["quick", "slow"] as const) {
+      const factory = (key: string) => new Desk(this.#ledger, run, `${speed}/${key}`);
+      entities.hostInMemory(DESK_KINDS[speed], factory, { ...options, ...MAILBOXES[speed] });
+    }
+    follow(entities.events, (event) => {
+      if (event.kind.startsWith("shard")) this.#history.note("shards", `${run.name}: ${JSON.stringify(event)}`);
+      if (event.kind === "delivery-failed") {
+        this.#ledger.failedDelivery(`${event.entity}/${event.key}`, event.error, run);
+      }
+    });
+    // A message that is still in flight at a close fails after the events have ended.
+    run.reported = ({ addr, error }) => {
+      if (`${error}`.includes("will not be retried")) this.#ledger.failedDelivery(addr.id.slice(1), error, run);
+    };
+  }
+
+  /** Stops the slow desk of a process, or moves the name "moving" from the `living` ones to its quick desk. */
+  change(run: Run, change: DeskChange, living: readonly Run[]): void {
+    if (run.state !== "up") return;
+    this.#history.note("", JSON.stringify(change));
+    if (change.kind === "stop desk") return void run.system.stop(this.#desks.get(`${run.name} slow`)!, change);
+    for (const other of living) other.process.clock.schedule(0, () => other.node.unregisterActor("moving"));
+    run.process.clock.schedule(1, () => {
+      if (run.state === "up") run.node.register("moving", this.#desks.get(`${run.name} quick`)!, DESK_PROTOCOL);
+    });
+  }
+
+  /** Registers a desk, and replaces it whenever it has ended. */
+  async #keepDesk(run: Run, speed: "quick" | "slow"): Promise<void> {
+    while (!run.leaving.signal.aborted) {
+      const desk = run.system.spawn(() => new Desk(this.#ledger, run), { strategy: RESTART, ...MAILBOXES[speed] });
+      this.#desks.set(`${run.name} ${speed}`, desk);
+      run.node.register(`${speed}-${run.host}`, desk, DESK_PROTOCOL);
+      run.node.register(speed, desk, DESK_PROTOCOL, { group: true });
+      run.server?.register(`${speed}-${run.host}`, desk, DESK_PROTOCOL);
+      await desk.closed;
+      await run.sleep(100);
+    }
+  }
+}

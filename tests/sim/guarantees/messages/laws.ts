@@ -1,0 +1,67 @@
+/**
+ * The laws of messages between processes, and what their judges share.
+ * @module
+ */
+
+import type { History } from "../runner/history.ts";
+import type { Fleet, Trouble } from "../world/fleet.ts";
+import type { Ledger, Receipt } from "./ledger.ts";
+import { keyOf, type Setup } from "./plan.ts";
+
+export const LAWS = {
+  "at most once": "No message is handled twice.",
+  "not-delivered is true": "A message that was refused, or has failed as not delivered, is never handled.",
+  "a dead letter is true": "A message that is reported as never handled is never handled.",
+  "handled is true": "A message that was answered, or has failed as handled, has been handled.",
+  "a reply is the ask's own": "An ask gets the reply to its own message.",
+  "an error has an outcome": "A send fails only with an error that says what became of the message.",
+  "a lost tell is reported": "A tell that was sent is handled or reported.",
+  "every send settles": "After the shutdown of a process, none of its senders still waits.",
+  "timeouts hold": "A send settles within its timeout.",
+  "no timeout is early": "An ask does not time out before its timeout.",
+  "a server drops an expired ask": "On healthy links, no ask is handled long after its timeout.",
+  "a slow actor slows only its senders": "Without faults, a quick actor answers quickly beside a slow one.",
+  "order": "The messages that one sender sends through one address are handled in order.",
+  "one node at a time": "With a store, an actor by key gets no message once its successor on another node has got one.",
+  "every path recovers": "After the faults, each process reaches every other one on every path.",
+} as const;
+
+export const EXCUSES = {
+  "a cancelled or unknown message is overtaken": 'was cancelled or whose outcome is `"unknown"`',
+  "a tell that lost its connection is overtaken": "a tell whose connection was lost",
+  "a message is held up while its key moves": "held up for over a second while the key moves",
+  "a message passes on to its key's next actor": "passes on from a failed or stopped actor",
+  "two actors of one key overlap": "Without one, as among threads, or after a node's long pause",
+  "a tell by key arrives after its timeout or abort": "may still arrive after its timeout or abort",
+  "a lost tell by key is only logged": "is logged instead",
+  "a killed process reports nothing": "If the process of either side is killed",
+  "a paused process is late": "These assume that no code blocks the event loop",
+  "an exclusive kind times out early": "can time out slightly early",
+} as const;
+
+export type MessagesHistory = History<keyof typeof LAWS, keyof typeof EXCUSES>;
+
+/** How long a fault can affect messages after its end: a silence, an outage and a backoff. */
+export const AFTERMATH_MS = 30_000;
+
+/** All that a finished history has left for its judges. */
+export interface Evidence {
+  readonly setup: Setup;
+  readonly fleet: Fleet;
+  readonly ledger: Ledger;
+  readonly history: MessagesHistory;
+}
+
+/** Reports that a message breaks a law. The report also shows the lines of `other`. */
+export function violate(
+  { history }: Evidence,
+  law: keyof typeof LAWS,
+  { receipt: { id, burst, draft }, text, other }: { receipt: Receipt; text: string; other?: Receipt },
+): void {
+  history.violate(law, `#${id} (${draft.way} by ${burst.path}) ${text}`, `#${id}`, `#${other?.id}`, keyOf(burst));
+}
+
+/** Whether a fault can hold a message up on its way. */
+export function delays({ kind }: Trouble): boolean {
+  return kind !== "start" && kind !== "leave" && kind !== "kill";
+}

@@ -1,0 +1,100 @@
+/**
+ * Judges the order in which messages were handled, and by which actor of a key.
+ * @module
+ */
+
+import { isFirstStart } from "../world/calm.ts";
+import { AFTERMATH_MS, type Evidence, type EXCUSES, violate } from "./laws.ts";
+import type { Handling } from "./ledger.ts";
+import { isByClient, isByKey } from "./plan.ts";
+
+/** A node that is paused for this long cannot stop its actors before their lease ends. */
+const LONG_PAUSE_MS = 5_000;
+
+/** How long later messages wait for those in flight while a key moves. */
+const MOVE_WAIT_MS = 1_000;
+
+const CONNECTION_FAULTS = ["kill", "pause", "partition", "forget", "stall", "reset"];
+
+export function judgeOrder(evidence: Evidence): void {
+  const { ledger, history, setup } = evidence;
+  // Otherwise, two actors of one key can overlap in any move, and only each actor sees the messages in order.
+  const isOrderedByKey = setup.entities === "with store" || setup.isExclusive;
+  const receiverOf = ({ key, actor }: Handling) => isOrderedByKey ? key ?? actor : actor;
+  for (const ofLane of Map.groupBy(ledger.handlings, ({ receipt }) => receipt.lane).values()) {
+    for (const handlings of Map.groupBy(ofLane, receiverOf).values()) {
+      let latest = handlings[0]!;
+      for (const handling of handlings) {
+        const { receipt } = handling;
+        if (receipt.id >= latest.receipt.id) {
+          latest = handling;
+          continue;
+        }
+        const other = latest.receipt;
+        const excuse = excuseOf(evidence, handling, latest);
+        if (excuse !== undefined) history.excuse(excuse);
+        else violate(evidence, "order", { receipt, text: `was handled after #${other.id}`, other });
+      }
+    }
+  }
+}
+
+/** The exception that lets `overtaker` be handled before `late`, which was sent first. */
+function excuseOf(evidence: Evidence, late: Handling, overtaker: Handling): keyof typeof EXCUSES | undefined {
+  const { burst: { path }, draft: { way }, result = "unknown", deadLetters, sentAt, sender } = late.receipt;
+  if (isByClient(path)) return undefined;
+  const isUnknown = result === "unknown" || deadLetters.includes("unknown");
+  if (isUnknown || ["cancelled", "timeout", "aborted"].includes(result)) {
+    return "a cancelled or unknown message is overtaken";
+  }
+  if (sender.state === "killed" && sender.endedAt <= late.at) return "a tell that lost its connection is overtaken";
+  if (!isByKey(path)) return undefined;
+  if (hasPassedOn(evidence, late)) return "a message passes on to its key's next actor";
+  const troubles = evidence.fleet.troublesIn(sentAt - AFTERMATH_MS, late.at);
+  // The result of a tell by key does not show whether its connection was lost.
+  const mayHaveLostConnection = troubles.some(({ kind }) => CONNECTION_FAULTS.includes(kind));
+  if (way !== "ask" && mayHaveLostConnection) return "a tell that lost its connection is overtaken";
+  // Without a store, each side of a partition runs an actor of its own, also with `exclusive`.
+  const isSplit = troubles.some(({ kind }) => kind === "partition" || kind === "pause");
+  if (isSplit && evidence.setup.entities === "without store" && overtaker.run !== late.run) {
+    return "two actors of one key overlap";
+  }
+  const mayHaveMoved = !troubles.every(isFirstStart);
+  return mayHaveMoved && late.at - sentAt > MOVE_WAIT_MS ? "a message is held up while its key moves" : undefined;
+}
+
+/** Whether an earlier actor of a message's key has failed or stopped itself while the message was on its way. */
+function hasPassedOn({ ledger, setup }: Evidence, late: Handling): boolean {
+  return ledger.handlings.some(({ key, actor, at, receipt: { draft: { end }, burst: { workMs } } }) => {
+    const endsActor = end === "stop" ? workMs > 0 : end === "throw" && !setup.restartsKeys;
+    return endsActor && key === late.key && actor !== late.actor && at <= late.at && late.receipt.sentAt <= at + workMs;
+  });
+}
+
+/** With a store, an actor gets no message once another node's actor of its key has got one. */
+export function judgeOwners(evidence: Evidence): void {
+  const { ledger, history, fleet } = evidence;
+  const byKey = ledger.handlings.filter(({ key }) => key !== undefined);
+  for (const [key, handlings] of Map.groupBy(byKey, ({ key }) => key)) {
+    const successors = new Map<object, Handling>();
+    for (const [index, handling] of handlings.entries()) {
+      const previous = handlings[index - 1];
+      if (previous !== undefined && previous.run !== handling.run) {
+        history.count("moves with a store");
+        successors.set(previous.actor, handling);
+      }
+      const successor = successors.get(handling.actor);
+      if (successor === undefined) continue;
+      const troubles = fleet.troublesIn(successor.at - AFTERMATH_MS, handling.at, [
+        handling.run.host,
+        successor.run.host,
+      ]);
+      if (troubles.some(({ kind, from, to }) => kind === "pause" && to - from >= LONG_PAUSE_MS)) {
+        history.excuse("two actors of one key overlap");
+        continue;
+      }
+      const text = `was handled on ${handling.run.name} after ${key} had moved to ${successor.run.name}`;
+      violate(evidence, "one node at a time", { receipt: handling.receipt, text, other: successor.receipt });
+    }
+  }
+}

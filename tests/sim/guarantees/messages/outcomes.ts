@@ -1,0 +1,127 @@
+/**
+ * Judges what each sender was told about its message, and when.
+ * @module
+ */
+
+import { AskTimeoutError } from "@cinema/cinema";
+import { isFirstStart } from "../world/calm.ts";
+import { AFTERMATH_MS, delays, type Evidence, violate } from "./laws.ts";
+import type { Receipt } from "./ledger.ts";
+import { isByKey, keyOf } from "./plan.ts";
+
+/** The results and the reasons of dead letters which say that the handler has never begun. */
+const UNHANDLED = ["not-delivered", "closed", "full", "timeout", "aborted", "refused", "stopped"];
+
+const ASK_TIMEOUT_MS = 5_000;
+
+/** Covers the rounding of a timeout to whole milliseconds. */
+const ROUNDING_MS = 1;
+
+export function judgeOutcomes(evidence: Evidence): void {
+  const { history, ledger } = evidence;
+  for (const receipt of ledger.receipts) {
+    const { way } = receipt.draft;
+    history.count(`${way} ${receipt.result ?? "open"}`);
+    history.count(`by ${receipt.burst.path}`);
+    judgeResult(evidence, receipt);
+    if (way === "ask" || way === "doSend") judgeTimeout(evidence, receipt);
+    if (way === "ask") judgeUndisturbedAsk(evidence, receipt);
+  }
+  judgeLosses(evidence);
+}
+
+function judgeResult(evidence: Evidence, receipt: Receipt): void {
+  const { handlings, result = "open", deadLetters, burst } = receipt;
+  if (handlings.length === 0) {
+    if (result !== "answered" && result !== "handled") return;
+    return violate(evidence, "handled is true", { receipt, text: `was "${result}", and never handled` });
+  }
+  if (handlings.length > 1) violate(evidence, "at most once", { receipt, text: `has ${handlings.length} handlings` });
+  if (isByKey(burst.path) && (result === "timeout" || result === "aborted")) {
+    evidence.history.excuse("a tell by key arrives after its timeout or abort");
+  } else if (UNHANDLED.includes(result)) {
+    violate(evidence, "not-delivered is true", { receipt, text: `was "${result}", and handled` });
+  }
+  const denial = deadLetters.find((word) => UNHANDLED.includes(word));
+  if (denial) violate(evidence, "a dead letter is true", { receipt, text: `was reported as "${denial}", and handled` });
+}
+
+function timeoutOf({ draft: { timeout, way } }: Receipt): number {
+  return timeout ?? (way === "ask" ? ASK_TIMEOUT_MS : Infinity);
+}
+
+function judgeTimeout(evidence: Evidence, receipt: Receipt): void {
+  const { fleet, history, setup } = evidence;
+  const { burst, sender, sentAt, settledAt = sender.endedAt } = receipt;
+  const timeout = timeoutOf(receipt);
+  const tookMs = settledAt - sentAt;
+  const text = `took ${tookMs} of ${timeout} ms`;
+  if (receipt.result === undefined && sender.state === "left") {
+    violate(evidence, "every send settles", { receipt, text });
+  }
+  if (tookMs > timeout + ROUNDING_MS) {
+    const wasPaused = fleet.troublesIn(sentAt, settledAt, [sender.host]).some(({ kind }) => kind === "pause");
+    if (wasPaused) history.excuse("a paused process is late");
+    else violate(evidence, "timeouts hold", { receipt, text });
+  }
+  if (receipt.error instanceof AskTimeoutError && tookMs < timeout - ROUNDING_MS) {
+    const mayBeEarly = isByKey(burst.path) && setup.isExclusive && tookMs >= 0.9 * timeout - ROUNDING_MS;
+    if (mayBeEarly) history.excuse("an exclusive kind times out early");
+    else violate(evidence, "no timeout is early", { receipt, text });
+  }
+}
+
+/** These laws compare times on two hosts, so they judge only asks that no fault has held up. */
+function judgeUndisturbedAsk(evidence: Evidence, receipt: Receipt): void {
+  const { fleet, history, setup } = evidence;
+  const { draft, burst, sender, sentAt, settledAt = sender.endedAt, handlings: [handling] } = receipt;
+  if (fleet.troublesIn(sentAt - AFTERMATH_MS, handling?.at ?? settledAt).some(delays)) return;
+  history.count("asks on healthy links");
+  const roundTripMs = 2 * setup.delayMs + 10;
+  const overdueMs = (handling?.at ?? 0) - sentAt - timeoutOf(receipt);
+  if (overdueMs > 2 * roundTripMs + 10) {
+    violate(evidence, "a server drops an expired ask", { receipt, text: `was handled ${overdueMs} ms too late` });
+  }
+  // The keys of a kind share their lanes, which the limits of slow actors describe.
+  const isQuick = burst.workMs === 0 && draft.end !== "late" && !isByKey(burst.path);
+  if (!isQuick || !fleet.troublesIn(sentAt - AFTERMATH_MS, settledAt).every(isFirstStart)) return;
+  history.count("quick asks without faults");
+  if (settledAt - sentAt > 500 + 20 * roundTripMs) {
+    violate(evidence, "a slow actor slows only its senders", { receipt, text: `took ${settledAt - sentAt} ms` });
+  }
+}
+
+function judgeLosses(evidence: Evidence): void {
+  const { history, ledger } = evidence;
+  const failedDeliveries = [...ledger.failedDeliveries];
+  // The log and the failed deliveries do not name a message, so each report is matched with one loss.
+  let loggedCount = history.logged.filter(({ code }) => code === "tells-dropped")
+    .reduce((sum, { repeats = 1 }) => sum + repeats, 0);
+  for (const receipt of ledger.receipts) {
+    const { result, handlings, deadLetters, burst, draft, sentAt } = receipt;
+    if (result !== "sent" || handlings.length > 0) continue;
+    history.count("sent and not handled");
+    if (deadLetters.length > 0) continue;
+    const failure = failedDeliveries.findIndex(({ key, at }) => key === keyOf(burst) && at >= sentAt);
+    if (mayHaveDied(evidence, receipt)) {
+      history.excuse("a killed process reports nothing");
+    } else if (isByKey(burst.path) && draft.way === "doSend" && loggedCount > 0) {
+      loggedCount--;
+      history.excuse("a lost tell by key is only logged");
+    } else if (isByKey(burst.path) && draft.way !== "doSend" && failure >= 0) {
+      failedDeliveries.splice(failure, 1);
+    } else {
+      violate(evidence, "a lost tell is reported", { receipt, text: "is gone without a word" });
+    }
+  }
+}
+
+/** Whether a killed process may have taken a tell along: that of its sender, or one in whose mailbox it has waited. */
+function mayHaveDied({ fleet }: Evidence, { sender, sentAt, burst: { path, to, workMs } }: Receipt): boolean {
+  if (sender.state === "killed") return true;
+  // The mailbox of a quick desk is always empty, unless it is one by key that waits for its predecessor.
+  if (workMs === 0 && !isByKey(path)) return false;
+  const isAnywhere = isByKey(path) || path.startsWith("group");
+  const killed = fleet.runs.filter(({ state, endedAt }) => state === "killed" && endedAt >= sentAt);
+  return killed.some(({ host }) => isAnywhere || host === to);
+}

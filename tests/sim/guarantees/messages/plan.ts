@@ -1,0 +1,176 @@
+/**
+ * Draws faults, and bursts of messages that crowd around them, on every path between processes.
+ * @module
+ */
+
+import type { Dice } from "../runner/dice.ts";
+import { drawFault, type Fault, FAULTS } from "../world/faults.ts";
+import type { FleetSetup } from "../world/setup.ts";
+
+export const PATHS = [
+  "name",
+  "moving name",
+  "group pool",
+  "group key",
+  "sent address",
+  "key",
+  "singleton",
+  "client",
+  "client address",
+] as const;
+
+export type Path = typeof PATHS[number];
+
+export interface Setup extends FleetSetup {
+  readonly isExclusive: boolean;
+  /** Whether an actor by key restarts after a failure, instead of ending. */
+  readonly restartsKeys: boolean;
+}
+
+/** One message of a burst. */
+export interface Draft {
+  readonly way: "ask" | "doSend" | "trySend" | "write";
+  readonly gapMs: number;
+  readonly timeout?: number | undefined;
+  readonly abortMs?: number | undefined;
+  readonly bytes?: number | undefined;
+  readonly end?: "throw" | "reject" | "stop" | "late" | undefined;
+}
+
+/** Which desk an address leads to, and how. Only a slow desk takes time, and it has a tiny mailbox. */
+export interface Route {
+  readonly path: Path;
+  /** The desk's host, or its key. */
+  readonly to: string;
+  readonly workMs: number;
+}
+
+/** Messages that `host` sends through one address. */
+export interface Burst extends Route {
+  readonly kind: "burst";
+  readonly at: number;
+  readonly host: string;
+  readonly drafts: readonly Draft[];
+}
+
+/** Something that a host does to its desks. */
+export type DeskChange =
+  & { readonly at: number; readonly host: string }
+  & ({ readonly kind: "stop desk"; readonly drain: boolean } | { readonly kind: "take name" });
+
+export type Step = Fault | DeskChange | Burst;
+
+type Place = Pick<Burst, "at" | "host" | "to" | "path">;
+
+export function isByKey(path: Path): boolean {
+  return path === "key" || path === "singleton";
+}
+
+export function isByClient(path: Path): boolean {
+  return path === "client" || path === "client address";
+}
+
+export function speedOf({ workMs }: Route): "slow" | "quick" {
+  return workMs > 0 ? "slow" : "quick";
+}
+
+/** The kind and the key of a route by key. */
+export function keyOf(route: Route): string {
+  return `${speedOf(route)}/${route.path === "singleton" ? route.path : route.to}`;
+}
+
+export function draw(dice: Dice): { setup: Setup; steps: Step[] } {
+  const paths = dice.some([...PATHS, "key"]);
+  const setup: Setup = {
+    hosts: ["a", "b", "c", "d"].slice(0, dice.pick([3, 3, 4])),
+    delayMs: dice.pick([1, 5, 30]),
+    entities: paths.some(isByKey) ? dice.pick(["with store", "without store"]) : "none",
+    hasServers: paths.some(isByClient),
+    isExclusive: dice.chance(0.3),
+    restartsKeys: dice.chance(0.5),
+  };
+  const kinds = dice.some([...FAULTS, "stop desk", "take name"]);
+  const steps: Step[] = paths.includes("moving name") ? [{ kind: "take name", at: 5_000, host: "a" }] : [];
+  let at = 8_000;
+  for (let left = 2 + dice.below(5); left > 0; left--) {
+    at += dice.pick([20, 400, 3_000, 12_000]);
+    const event = drawEvent(dice, dice.pick(kinds), at, setup);
+    steps.push(event, ...drawBurstsAround(dice, event, setup.hosts, paths));
+  }
+  if (setup.entities === "with store" && dice.chance(0.5)) steps.push(...drawLostClaims(dice, setup));
+  return { setup, steps };
+}
+
+/** A burst with only a part of its messages. */
+export function simplify(step: Step): Step[] {
+  if (step.kind !== "burst" || step.drafts.length < 2) return [];
+  const { drafts } = step;
+  const half = Math.floor(drafts.length / 2);
+  return [drafts.slice(0, half), drafts.slice(half), drafts.slice(0, -1)].map((drafts) => ({ ...step, drafts }));
+}
+
+function drawEvent(dice: Dice, kind: (Fault | DeskChange)["kind"], at: number, setup: Setup): Fault | DeskChange {
+  if (kind === "stop desk") return { kind, at, host: dice.pick(setup.hosts), drain: dice.chance(0.5) };
+  if (kind === "take name") return { kind, at, host: dice.pick(setup.hosts) };
+  return drawFault(dice, kind, at, setup);
+}
+
+/** The bursts crowd around the start and the end of the event, and most of them involve its host. */
+function drawBurstsAround(dice: Dice, event: Fault | DeskChange, hosts: readonly string[], paths: Path[]): Burst[] {
+  const { at, host } = event;
+  const peer = "peer" in event ? event.peer : undefined;
+  const endsAt = at + ("ms" in event ? event.ms ?? 0 : 0);
+  const moments = [at, at, endsAt, at + dice.below(12_000)];
+  const bursts = dice.times(8, () => {
+    const other = peer ?? dice.pick(hosts);
+    const [from, to] = dice.pick([[host, other], [other, host], [dice.pick(hosts), dice.pick(hosts)]]);
+    const offset = dice.pick([-1_500, -200, -30, -3, 0, 3, 30, 200, 1_000]);
+    return drawBurst(dice, { at: dice.pick(moments) + offset, host: from, to, path: dice.pick(paths) });
+  });
+  const before = { at: at - 300, path: dice.pick(paths) };
+  if (peer !== undefined) bursts.push(drawSteadyBurst(dice, { ...before, host, to: peer }));
+  if (event.kind === "leave" || event.kind === "kill") {
+    bursts.push(drawSteadyBurst(dice, { ...before, host: dice.pick(hosts), to: host }));
+  }
+  return bursts;
+}
+
+/**
+ * Before the other faults, the store restarts and then fails some calls. Each node loses its shards, and sends messages
+ * back until it has claimed them again. Meanwhile, later messages are already on their way to it.
+ */
+function drawLostClaims(dice: Dice, { hosts }: Setup): Step[] {
+  const at = 6_000;
+  const host = dice.pick(hosts);
+  const drafts = dice.times(150, (): Draft => ({ way: "ask", gapMs: 10 }));
+  return [
+    { kind: "failing reads", at, host, share: 0.5, isEverywhere: true, ms: 1_500 },
+    { kind: "store restart", at, host },
+    ...hosts.map((to) => burstOf({ at: at - 100, host, to, path: "key" }, 0, drafts)),
+  ];
+}
+
+function drawBurst(dice: Dice, place: Place): Burst {
+  const ways = dice.chance(0.12) ? ["write" as const] : dice.some(["ask", "doSend", "trySend"]);
+  const gapMsMax = dice.pick([0, 0, 2, 40, 300]);
+  const drafts = dice.times(dice.pick([1, 4, 12, 12, 70]), () => ({
+    way: dice.pick(ways),
+    gapMs: dice.below(gapMsMax + 1),
+    timeout: dice.mostly(undefined, 0.3, [1, 20, 300, 2_000, 30_000]),
+    abortMs: dice.mostly(undefined, 0.08, [0, 2, 50, 1_000]),
+    bytes: dice.mostly(undefined, 0.05, [30_000, 70_000]),
+    end: dice.mostly(undefined, 0.06, ["throw", "reject", "stop", "late", "late"]),
+  }));
+  return burstOf(place, dice.pick([0, 0, 10, 150]), drafts);
+}
+
+/** Messages that keep a connection busy before, during and after a fault. */
+function drawSteadyBurst(dice: Dice, place: Place): Burst {
+  const ways = dice.some(["ask", "doSend", "trySend"]);
+  return burstOf(place, dice.pick([0, 0, 10]), dice.times(60, () => ({ way: dice.pick(ways), gapMs: 15 })));
+}
+
+function burstOf(place: Place, workMs: number, drafts: Draft[]): Burst {
+  // The moving name always belongs to a quick desk.
+  return { kind: "burst", ...place, workMs: place.path === "moving name" ? 0 : workMs, drafts };
+}

@@ -1,0 +1,96 @@
+import { ask, type ContextOf, MessageError, MethodActor, tell } from "@cinema/cinema";
+import { type Entities, entity } from "@cinema/cinema/durable";
+import type { Checker, Plan } from "../runner/checker.ts";
+import { Fleet, FLEET_LAWS } from "../world/fleet.ts";
+import type { Run, Workload } from "../world/run.ts";
+import type { FleetSetup } from "../world/setup.ts";
+import { EXCUSES, judge, LAWS, type Receipt, type ResendsHistory } from "./laws.ts";
+import { type Call, draw, type Step } from "./plan.ts";
+
+/** Calls in-memory actors by key, mostly with idempotency keys, and counts how often each call is handled. */
+export const resends: Checker<FleetSetup, Step> = {
+  name: "resends",
+  laws: { ...LAWS, ...FLEET_LAWS },
+  excuses: EXCUSES,
+  seeds: { gate: 3, slow: 300 },
+  draw,
+  play: (plan, history) => new Scene(plan, history).play(),
+};
+
+/** The longest timeout of a call. */
+const SETTLE_MS = 30_000;
+
+class Tally extends MethodActor {
+  readonly #record: (id: number) => Call;
+
+  constructor(record: (id: number) => Call) {
+    super();
+    this.#record = record;
+  }
+
+  async add({ id }: { id: number }, ctx: ContextOf<Tally>): Promise<{ id: number; padding: string }> {
+    const { workMs, replyLength } = this.#record(id);
+    if (workMs > 0) await ctx.sleep(workMs);
+    return { id, padding: "x".repeat(replyLength) };
+  }
+}
+
+const TALLIES = entity<Tally>("tally");
+
+class Scene implements Workload {
+  readonly #steps: readonly Step[];
+  readonly #history: ResendsHistory;
+  readonly #fleet: Fleet;
+  readonly #receipts: Receipt[] = [];
+
+  constructor({ seed, setup, steps }: Plan<FleetSetup, Step>, history: ResendsHistory) {
+    this.#steps = steps;
+    this.#history = history;
+    this.#fleet = new Fleet(seed, setup, history, this);
+  }
+
+  async play(): Promise<void> {
+    const fleet = this.#fleet;
+    for (const step of this.#steps) {
+      if ("key" in step) fleet.inProcess(step.at, step.host, (run) => this.#call(run, step));
+      else fleet.at(step.at, () => fleet.inject(step));
+    }
+    await fleet.play();
+    await fleet.advance(SETTLE_MS);
+    await fleet.close();
+    for (const receipt of this.#receipts) judge(receipt, this.#history);
+  }
+
+  opened(entities: Entities, run: Run): void {
+    const record = (id: number) => {
+      const { handledOn, call } = this.#receipts[id]!;
+      this.#history.note(`#${id}`, `is handled on ${run.name}`);
+      handledOn.push(run.name);
+      return call;
+    };
+    entities.hostInMemory(TALLIES, (_key, _state?: number) => new Tally(record), { handover: () => 1, capacity: 4 });
+  }
+
+  async #call(run: Run, call: Call): Promise<void> {
+    if (run.state !== "up") return;
+    const { kind, key, idempotencyKey, timeout } = call;
+    const id = this.#receipts.length;
+    const receipt: Receipt = { id, call, handledOn: [] };
+    this.#receipts.push(receipt);
+    this.#history.note(`#${id}`, `is sent by ${run.name}`);
+    const tally = run.entities!.at(TALLIES, key, { idempotencyKey });
+    try {
+      if (kind === "tell") {
+        receipt.result = await tell(tally).add({ id }, { timeout });
+      } else {
+        receipt.repliedId = (await ask(tally).add({ id }, { timeout })).id;
+        receipt.result = "answered";
+      }
+      this.#history.note(`#${id}`, `is ${receipt.result}`);
+    } catch (error) {
+      if (!(error instanceof MessageError)) throw error;
+      receipt.result = error.outcome;
+      this.#history.note(`#${id}`, `is ${error.outcome}: ${error}`);
+    }
+  }
+}

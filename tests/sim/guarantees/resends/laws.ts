@@ -1,0 +1,57 @@
+/**
+ * The laws of calls that Cinema resends to in-memory actors, and their judge.
+ * @module
+ */
+
+import type { History } from "../runner/history.ts";
+import type { Call } from "./plan.ts";
+
+export const LAWS = {
+  "at most once": "A call without an idempotency key is never handled twice.",
+  "a resent call is recognized": "A node does not handle a call again that is resent to it.",
+  "not-delivered is true": "A call that is refused or fails as not delivered was not handled in any of its attempts.",
+  "a repeated key is handled": "An ask gets the reply to its own message, even if an earlier call had the same key.",
+} as const;
+
+export const EXCUSES = {
+  "the key has moved between two attempts": "if it has moved meanwhile",
+  "the first reply was too long to keep": "can handle it again",
+} as const;
+
+export type ResendsHistory = History<keyof typeof LAWS, keyof typeof EXCUSES>;
+
+/** One call, and all that is known of it. */
+export interface Receipt {
+  readonly id: number;
+  readonly call: Call;
+  /** The processes that have handled it, once for each time. */
+  readonly handledOn: string[];
+  /** The result of a tell, the outcome of a failed ask, or "answered". */
+  result?: string;
+  /** The call whose handler has made the reply. */
+  repliedId?: number;
+}
+
+/** A node keeps replies of up to this many characters for a call that is resent. */
+const KEPT_LENGTH_MAX = 65_000;
+
+/** The results which say that no attempt has reached a mailbox. A tell that times out may still arrive. */
+const UNDELIVERED = ["not-delivered", "closed", "full", "refused"];
+
+export function judge(
+  { id, call, handledOn, result = "open", repliedId = id }: Receipt,
+  history: ResendsHistory,
+): void {
+  const violate = (law: keyof typeof LAWS) => {
+    history.violate(law, `#${id} was ${result}, and handled on [${handledOn}]: ${JSON.stringify(call)}`, `#${id}`);
+  };
+  history.count(`${call.kind} ${call.idempotencyKey === undefined ? "without" : "with"} a key: ${result}`);
+  if (UNDELIVERED.includes(result) && handledOn.length > 0) violate("not-delivered is true");
+  if (repliedId !== id) violate("a repeated key is handled");
+  if (handledOn.length < 2) return;
+  if (call.idempotencyKey === undefined) return violate("at most once");
+  if (new Set(handledOn).size === handledOn.length) return history.excuse("the key has moved between two attempts");
+  const isReplyTooLong = call.kind === "ask" && call.replyLength > KEPT_LENGTH_MAX;
+  if (isReplyTooLong) history.excuse("the first reply was too long to keep");
+  else violate("a resent call is recognized");
+}
