@@ -147,12 +147,13 @@ test("a cancelled call is not handled, whether it is an ask in the mailbox or a 
   for (const [send, capacity] of [[ask, 2], [tell as typeof ask, 1]] as const) {
     const { sim, till, keyed, local } = await connected({ capacity });
     await sim.run(tell(local).add({ ms: 500 }));
+    await sim.run(tell(local).add({}));
     const stop = new AbortController();
     send(keyed).add({}, { signal: stop.signal }).catch(ignore("Only the actor is observed"));
     await sim.advance(50);
     stop.abort();
     await sim.advance(1_000);
-    assertEquals(till.sums.total, 1, send.name);
+    assertEquals(till.sums.total, 2, send.name);
   }
 });
 
