@@ -13,9 +13,11 @@ if (!(count > 0 && first >= 0)) throw new RangeError("Usage: deno task soak excl
 
 let failedSeeds = 0;
 for (let seed = first; seed < first + count; seed++) {
-  const { violations, trace, movedStates } = await playHistory(seed);
+  const { violations, trace, movedStates, answeredSearches } = await playHistory(seed);
   if (count === 1) console.log(trace.join("\n"));
-  console.log(`Seed ${seed}: ${movedStates} moved states, ${violations.length} violations`);
+  console.log(
+    `Seed ${seed}: ${movedStates} moved states, ${answeredSearches} searches, ${violations.length} violations`,
+  );
   for (const violation of violations.slice(0, 5)) console.log(`  ${violation}`);
   if (violations.length > 0) failedSeeds++;
 }

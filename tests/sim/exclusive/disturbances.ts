@@ -5,10 +5,13 @@
  * - "kills" adds crashes.
  * - "partitions" also adds long pauses, and cut links between nodes or to the store.
  *
+ * A single seed node also closes more often than the other hosts, and always restarts, because no node can join without
+ * it.
+ *
  * @module
  */
 
-import { type Fleet, FRONT } from "./fleet.ts";
+import { type Fleet, FRONT, SEED } from "./fleet.ts";
 import type { Scene } from "./scene.ts";
 import type { Workload } from "./workload.ts";
 
@@ -19,6 +22,8 @@ const STORE = "store";
 const SHORT_OUTAGE_MS = 3_000;
 /** How often the links that are due are healed. */
 const HEAL_INTERVAL_MS = 500;
+/** How long a close may take. */
+export const CLOSE_TIMEOUT_MS = 45_000;
 
 type Disturbance = () => void | Promise<void>;
 
@@ -46,12 +51,13 @@ export class Disturbances {
     await this.#scene.random.pick(this.#choices())();
   }
 
-  /** Advances the virtual time, and heals links meanwhile. */
+  /** Advances the virtual time, and meanwhile heals links and restarts a single seed node. */
   async advance(ms: number): Promise<void> {
     const { sim } = this.#scene;
     for (let leftMs = ms; leftMs > 0; leftMs -= HEAL_INTERVAL_MS) {
       await sim.advance(Math.min(HEAL_INTERVAL_MS, leftMs));
       for (const { untilMs, heal } of this.#outages) if (untilMs <= sim.now) heal?.();
+      if (this.#scene.hasSingleSeed && !this.#fleet.ids.includes(SEED)) await this.#fleet.start(SEED);
     }
   }
 
@@ -59,6 +65,11 @@ export class Disturbances {
   async end(): Promise<void> {
     const { sim } = this.#scene;
     await this.advance(Math.max(0, ...this.#outages.map(({ untilMs }) => untilMs - sim.now)) + 2_000);
+    // A seed that is still closing has yet to restart.
+    const isSeedClosing = () => this.#fleet.running.some(({ id, stage }) => id === SEED && stage === "closing");
+    for (let waitedMs = 0; isSeedClosing() && waitedMs < CLOSE_TIMEOUT_MS; waitedMs += HEAL_INTERVAL_MS) {
+      await this.advance(HEAL_INTERVAL_MS);
+    }
     sim.setDelay([0.2, 1]);
   }
 
@@ -77,6 +88,7 @@ export class Disturbances {
       inSequence(join, leave),
       () => this.#slowDown(random.pick([40, 200])),
       () => this.#pause(random.pick([100, 700])),
+      ...this.#scene.hasSingleSeed ? [() => this.#leave(SEED), () => this.#leave(SEED)] : [],
     ];
     const kills = [...planned, kill, kill];
     const partitions = [
@@ -99,9 +111,10 @@ export class Disturbances {
   }
 
   /** Starts to close a host, so that the next disturbances can hit its moves. */
-  #leave(): void {
+  #leave(id?: string): void {
     const { hosts } = this.#fleet;
-    if (hosts.length > 1) this.#fleet.close(this.#scene.random.pick(hosts));
+    const host = hosts.find((host) => host.id === id);
+    if (hosts.length > 1) this.#fleet.close(host ?? this.#scene.random.pick(hosts));
   }
 
   async #kill(): Promise<void> {

@@ -13,6 +13,9 @@ import type { Workload } from "./workload.ts";
 /** The id of the one node that sends messages, but hosts nothing. */
 export const FRONT = "front";
 
+/** The id of the host through which all nodes join, in a history with a single seed node. */
+export const SEED = "seed";
+
 /** An incarnation and its resources. It has a system and entities once it is up. */
 export interface FleetNode extends Incarnation {
   readonly process: SimulatedProcess;
@@ -46,8 +49,9 @@ export class Fleet {
     return this.all.filter(({ stage }) => stage === "up");
   }
 
+  /** The hosts that can take the states of another. */
   get hosts(): FleetNode[] {
-    return this.up.filter(({ id }) => id !== FRONT);
+    return this.up.filter((member) => member.id !== FRONT && !this.#scene.apart.has(member));
   }
 
   /** Whether all running nodes are up, and each has exactly those as its living members. */
@@ -61,13 +65,13 @@ export class Fleet {
   /** Starts a node, which joins in the background. */
   async start(id = `node-${this.all.length}`): Promise<void> {
     this.#scene.note(`${id} starts`);
-    const seeds = this.up.map(({ process }) => process.addr);
+    const seeds = this.#scene.hasSingleSeed ? [`${SEED}:7000`] : this.up.map(({ process }) => process.addr);
     await this.#scene.sim.start(id, (process) => {
       const node = new ClusterNode(id, process.addr, process);
       const sleep = (ms: number) => new Promise<void>((resolve) => process.clock.schedule(ms, resolve));
-      const member: FleetNode = { id, process, node, sleep, stage: "joining", wasAway: false };
+      const member: FleetNode = { id, process, node, sleep, stage: "joining", wasAway: false, wasApart: false };
       this.all.push(member);
-      this.#watchDownings(member);
+      this.#watchMembers(member);
       this.#run(member, seeds);
     });
   }
@@ -90,6 +94,8 @@ export class Fleet {
     this.#scene.note(`${member.id} ends while it is ${member.stage}`);
     this.#scene.sim.crash(member.id, { isFast });
     member.stage = "ended";
+    member.endedAtMs = this.#scene.sim.now;
+    this.#scene.endApart(member);
   }
 
   /** Records that the cluster may continue without a node, if that node still runs. */
@@ -111,17 +117,25 @@ export class Fleet {
       this.#scene.note(`${id} cannot join: ${error}`);
       return this.end(member);
     }
+    member.wasApart = this.#store === undefined && this.ids.includes(FRONT) && !knowsCluster(member);
+    if (member.wasApart) this.#scene.apart.add(member);
     if (id !== FRONT) this.#workload.host(member, member.entities);
     member.stage = "up";
-    await this.#workload.send(member, member.entities);
+    await Promise.all([this.#workload.send(member, member.entities), this.#workload.search(member, member.entities)]);
   }
 
-  async #watchDownings(observer: FleetNode): Promise<void> {
+  async #watchMembers(observer: FleetNode): Promise<void> {
     for await (const event of observer.node.events) {
+      if (knowsCluster(observer)) this.#scene.endApart(observer);
       if (event.kind !== "down" || observer.stage === "ended") continue;
       this.#scene.note(`${observer.id} declares ${event.member.id} down`);
       // At the other levels, only dead nodes are declared down, which excuses nothing for a successor with the same id.
       if (this.#scene.level === "partitions") this.markAway(event.member.id);
     }
   }
+}
+
+/** The front node never ends, so it stands for the cluster. */
+function knowsCluster({ node }: FleetNode): boolean {
+  return node.members.some(({ id }) => id === FRONT);
 }

@@ -3,7 +3,7 @@ import { isLong } from "../../support/long.ts";
 import { test } from "../../support/pure.ts";
 import { playHistory } from "./history.ts";
 
-/** The first seven seeds cover `handover` at each level, with and without a store, and `exclusive` once. */
+/** The first seven seeds cover `handover` at each level, with and without a store, and the other settings once. */
 const SEED_COUNT = isLong ? 126 : 7;
 
 for (let seed = 1; seed <= SEED_COUNT; seed++) {

@@ -1,27 +1,27 @@
 /**
  * Plays one random history of a kind with `exclusive` or `handover`, in virtual time.
  *
- * `lives.ts` and `writes.ts` state what must hold during the faults. After the faults, each key must have one actor
- * that all nodes reach, and each close must end.
+ * `lives.ts`, `writes.ts` and `searches.ts` state what must hold during the faults. After the faults, each key must
+ * have one actor that all nodes reach and list, and each close must end.
  *
  * @module
  */
 
 import { setLogger } from "../../../mod.ts";
-import { Disturbances } from "./disturbances.ts";
-import { Fleet, FRONT } from "./fleet.ts";
+import { CLOSE_TIMEOUT_MS, Disturbances } from "./disturbances.ts";
+import { Fleet, FRONT, SEED } from "./fleet.ts";
 import { Scene } from "./scene.ts";
 import { Workload } from "./workload.ts";
 
 const DISTURBANCE_COUNT = 14;
 const GAPS_MS = [0, 3, 30, 250, 1_000, 2_500, 5_000];
 const CONVERGENCE_TIMEOUT_MS = 120_000;
-const CLOSE_TIMEOUT_MS = 45_000;
 
 export interface HistoryOutcome {
   readonly violations: readonly string[];
   readonly trace: readonly string[];
   readonly movedStates: number;
+  readonly answeredSearches: number;
 }
 
 /** Plays the history of a seed. The same seed always gives the same outcome. */
@@ -39,15 +39,17 @@ export async function playHistory(seed: number): Promise<HistoryOutcome> {
     setLogger(undefined);
   }
   workload.checkWrites();
-  return { violations: scene.violations, trace: scene.trace, movedStates: workload.lives.movedStates };
+  workload.searches.check();
+  const { violations, trace } = scene;
+  return { violations, trace, movedStates: workload.lives.movedStates, answeredSearches: workload.searches.answered };
 }
 
 async function disturb(fleet: Fleet, workload: Workload): Promise<void> {
-  const { sim, random } = workload.scene;
+  const { sim, random, hasSingleSeed } = workload.scene;
   const disturbances = new Disturbances(fleet, workload);
-  await fleet.start(FRONT);
+  await fleet.start(hasSingleSeed ? SEED : FRONT);
   await sim.until(() => fleet.up.length === 1);
-  await fleet.start();
+  await fleet.start(hasSingleSeed ? FRONT : undefined);
   await fleet.start();
   await sim.advance(2_000);
   for (let count = 0; count < DISTURBANCE_COUNT; count++) {

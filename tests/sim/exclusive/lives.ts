@@ -1,7 +1,7 @@
 /**
  * Checks each new actor against the earlier actors of its key.
  *
- * - No key has two actors, unless the node of either has been away.
+ * - No key has two actors, unless the node of either has been away, or a node that was apart has used their shard.
  * - No list is inherited twice, in part, or from an actor that stopped itself or failed.
  * - Until a split, an actor inherits the list of its predecessor, unless that ended by itself or a node was killed.
  *
@@ -22,7 +22,7 @@ export interface Life {
   endedAtMs?: number;
   /** Why the actor ended, unless it was moved or shut down. */
   cause?: "quit" | "failed" | "idle";
-  hasHeir?: boolean;
+  heir?: Life;
 }
 
 /** What an actor hands over. */
@@ -42,7 +42,11 @@ export class Lives {
   }
 
   get movedStates(): number {
-    return this.#all.filter(({ hasHeir }) => hasHeir).length;
+    return this.#all.filter(({ heir }) => heir !== undefined).length;
+  }
+
+  latest(key: string): Life | undefined {
+    return this.#all.findLast((life) => life.key === key);
   }
 
   living(key: string): Life[] {
@@ -62,9 +66,11 @@ export class Lives {
   /** Checks and records a call of the factory. */
   start(key: string, host: Incarnation, state: ListState | undefined): Life {
     const life: Life = { id: this.#all.length, key, host, list: [...state?.list ?? []] };
-    const previous = this.#all.findLast((other) => other.key === key);
+    const previous = this.latest(key);
+    const isUnaware = host.wasApart && this.#scene.wasDividedSince(this.#scene.sim.now);
+    if (isUnaware && state === undefined) this.#scene.splitShardOf(key);
     this.#scene.note(`${nameOf(life)} starts ${state ? `with the list of actor ${state.lifeId}` : "afresh"}`);
-    for (const other of this.living(key)) {
+    for (const other of this.#scene.isShardSplit(key) ? [] : this.living(key)) {
       if (!other.host.wasAway && !host.wasAway) this.#scene.report(`${nameOf(life)} started beside ${nameOf(other)}`);
     }
     if (state !== undefined) this.#inherit(life, this.#all[state.lifeId]!, previous!);
@@ -79,19 +85,19 @@ export class Lives {
   }
 
   #inherit(heir: Life, source: Life, previous: Life): void {
-    const { hasSplit, hasStore } = this.#scene;
+    const { hasStore } = this.#scene;
     const report = (how: string) => this.#scene.report(`${nameOf(heir)} inherited from ${nameOf(source)}, ${how}`);
     if (source.key !== heir.key || `${source.list}` !== `${heir.list}`) report("but got a wrong list");
-    if (source.hasHeir) report("which already had an heir");
+    if (source.heir !== undefined) report("which already had an heir");
     if (source.cause === "quit" || source.cause === "failed") report(`which had ${source.cause}`);
     // A node that returns from a split keeps its old states, unless a store tells it that they are stale.
-    const mayBeStale = hasSplit && (!hasStore || previous.host.wasAway);
+    const mayBeStale = this.#scene.isSplit(heir.key) && (!hasStore || previous.host.wasAway);
     if (source !== previous && !mayBeStale) report(`although ${nameOf(previous)} was later`);
-    source.hasHeir = true;
+    source.heir = heir;
   }
 
-  #owesState({ cause, endedAtMs }: Life): boolean {
-    if (this.#scene.option !== "handover" || this.#scene.hasSplit || cause !== undefined) return false;
+  #owesState({ key, cause, endedAtMs }: Life): boolean {
+    if (this.#scene.option !== "handover" || this.#scene.isSplit(key) || cause !== undefined) return false;
     return endedAtMs !== undefined && this.#lastKillAtMs < endedAtMs - KILL_WINDOW_MS;
   }
 }

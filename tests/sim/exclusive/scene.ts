@@ -4,10 +4,18 @@
  */
 
 import { Simulation } from "../../../cluster/testing/mod.ts";
+import { SHARDS_IN_MEMORY } from "../../../src/durable/sharding/limits.ts";
+import { shardOf } from "../../../src/durable/store/shard_of.ts";
 import { Seeded } from "../../support/seeded.ts";
 
 /** Each level adds faults to the one before it. `disturbances.ts` lists them. */
 const LEVELS = ["planned", "kills", "partitions"] as const;
+
+/**
+ * A known limit: a node that was apart keeps its shards open until their other owners have drained. This is how long
+ * that takes at most after the nodes have met, with the slowest hooks and links of a history.
+ */
+const MEETING_MS = 3_000;
 
 /** One run of a node. A node that restarts under the same id gets a new incarnation. */
 export interface Incarnation {
@@ -15,6 +23,9 @@ export interface Incarnation {
   stage: "joining" | "up" | "closing" | "ended";
   /** Whether the node was declared down while it ran, or paused for longer than leases and stop timeouts last. */
   wasAway: boolean;
+  /** Whether the node has started apart from the cluster, as a single seed node does when it restarts without a store. */
+  wasApart: boolean;
+  endedAtMs?: number;
   /** Waits on the node's own clock, which a pause or a kill stops. */
   sleep(ms: number): Promise<void>;
 }
@@ -26,10 +37,17 @@ export class Scene {
   readonly level: typeof LEVELS[number];
   readonly hasStore: boolean;
   readonly option: "exclusive" | "handover";
+  /** Whether all nodes join through one host, which starts alone whenever it restarts. */
+  readonly hasSingleSeed: boolean;
   readonly violations: string[] = [];
   readonly trace: string[] = [];
   /** Whether a running node has been away, or may have lost its lease. From then on, fewer guarantees hold. */
   hasSplit = false;
+  /** The nodes that have yet to find the cluster. */
+  readonly apart: Set<Incarnation> = new Set();
+  #metAtMs = -Infinity;
+  /** The shards in which a node that was apart has started an actor, unaware of their other owner. */
+  readonly #splitShards: Set<number> = new Set();
 
   constructor(seed: number) {
     this.sim = new Simulation({ seed });
@@ -38,7 +56,35 @@ export class Scene {
     this.level = LEVELS[seed % LEVELS.length]!;
     this.hasStore = seed % 2 === 0;
     this.option = seed % 7 === 0 ? "exclusive" : "handover";
+    this.hasSingleSeed = seed % 5 === 3;
     this.note(`The level is "${this.level}", with ${this.option} and ${this.hasStore ? "a" : "no"} store`);
+    if (this.hasSingleSeed) this.note("The cluster has a single seed node");
+  }
+
+  /** Records that a node has found the cluster, or has ended. */
+  endApart(node: Incarnation): void {
+    if (!this.apart.delete(node)) return;
+    this.note(`${node.id} is no longer apart`);
+    this.#metAtMs = this.sim.now;
+  }
+
+  /** Whether a shard may have been open on two nodes at any time since `sinceMs`, because one of them was apart. */
+  wasDividedSince(sinceMs: number): boolean {
+    return this.apart.size > 0 || sinceMs < this.#metAtMs + MEETING_MS;
+  }
+
+  /** Records that a node which was apart has used a key's shard. The keys of all other shards keep their guarantees. */
+  splitShardOf(key: string): void {
+    this.#splitShards.add(shardOf(key, SHARDS_IN_MEMORY));
+  }
+
+  isShardSplit(key: string): boolean {
+    return this.#splitShards.has(shardOf(key, SHARDS_IN_MEMORY));
+  }
+
+  /** Whether a key has had a split, of the whole cluster or of its shard. */
+  isSplit(key: string): boolean {
+    return this.hasSplit || this.isShardSplit(key);
   }
 
   /** Returns `true` with the given probability. */

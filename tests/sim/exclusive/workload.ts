@@ -7,6 +7,7 @@ import { ask, type ContextOf, MethodActor, SupervisorStrategy, tell } from "../.
 import { type Entities, entity } from "../../../src/durable/mod.ts";
 import { type Life, type ListState, Lives } from "./lives.ts";
 import type { Incarnation, Scene } from "./scene.ts";
+import { Searches } from "./searches.ts";
 import { Writes } from "./writes.ts";
 
 const IDLE_TIMEOUT_MS = 6_000;
@@ -18,6 +19,7 @@ const STEADY_KEYS = [...numbered("steady", 7), SINGLETON];
 const UNSTABLE_KEYS = numbered("unstable", 4);
 /** The keys that get so few messages that their actors become idle. */
 const RARE_KEYS = numbered("rare", 6);
+const ALL_KEYS = [...STEADY_KEYS, ...UNSTABLE_KEYS, ...RARE_KEYS];
 const WEIGHTED_KEYS = [STEADY_KEYS, STEADY_KEYS, STEADY_KEYS, UNSTABLE_KEYS, UNSTABLE_KEYS, RARE_KEYS];
 
 function numbered(prefix: string, length: number): string[] {
@@ -85,6 +87,7 @@ export class Workload {
   readonly scene: Scene;
   readonly lives: Lives;
   readonly writes: Writes;
+  readonly searches: Searches;
   isSending = true;
   readonly #strategy: SupervisorStrategy;
 
@@ -92,6 +95,7 @@ export class Workload {
     this.scene = scene;
     this.lives = new Lives(scene);
     this.writes = new Writes(scene, this.lives);
+    this.searches = new Searches(scene, this.lives);
     this.#strategy = scene.random.pick(STRATEGIES);
   }
 
@@ -114,14 +118,34 @@ export class Workload {
     }
   }
 
-  /** Checks that the singleton runs, and that each key has one actor, which all `callers` reach. */
+  /** Lists the keys, or looks one up, while the caller is up. It does not wait for the results. */
+  async search(caller: Incarnation, entities: Entities): Promise<void> {
+    const { random } = this.scene;
+    const list = () => Array.fromAsync(entities.running(Lists), ({ key }) => key);
+    const locate = async (key: string) => await entities.locate(Lists, key) === undefined ? [] : [key];
+    while (this.isSending && caller.stage === "up") {
+      const key = random.pick(ALL_KEYS);
+      if (this.scene.chance(0.4)) this.searches.record(caller, ALL_KEYS, list);
+      else if (this.scene.chance(0.8)) this.searches.record(caller, [key], () => locate(key));
+      else this.searches.record(caller, [], () => locate(`${key} mistyped`));
+      await caller.sleep(random.next() * 1_500);
+    }
+  }
+
+  /** Checks that the singleton runs, and that each key has one actor, which all `callers` reach and list. */
   async checkKeys(callers: readonly Entities[]): Promise<void> {
     if (this.lives.living(SINGLETON).length === 0) this.scene.report("The singleton does not run");
-    await Promise.all([...STEADY_KEYS, ...UNSTABLE_KEYS, ...RARE_KEYS].map(async (key) => {
+    await Promise.all(ALL_KEYS.map(async (key) => {
       const replies = await Promise.all(callers.map((caller) => ask(caller.at(Lists, key)).identify().catch(String)));
       const isOneActor = replies.every((reply) => typeof reply === "number" && reply === replies[0]);
       if (!isOneActor) this.scene.report(`The nodes do not all reach one actor of ${key}: ${replies}`);
       if (this.lives.living(key).length > 1) this.scene.report(`${key} still has several actors`);
+    }));
+    await Promise.all(callers.map(async (caller) => {
+      const listed = await Array.fromAsync(caller.running(Lists), ({ key, node }) => `${key} on ${node}`);
+      const living = ALL_KEYS.flatMap((key) => this.lives.living(key));
+      const missing = living.map(({ key, host }) => `${key} on ${host.id}`).filter((text) => !listed.includes(text));
+      if (missing.length > 0) this.scene.report(`The last listing lacks ${missing}`);
     }));
   }
 

@@ -56,7 +56,7 @@ export class Writes {
       .some(({ key, sender, timesHandled }) => key === write.key && sender === write.sender && timesHandled > 0);
     if (!isOvertaken) return;
     this.#scene.note(`${nameOf(write)} is handled after a later one`);
-    write.isOutOfOrder = !this.#scene.hasSplit && !this.#wasHeldBack(write, receiver);
+    write.isOutOfOrder = !this.#scene.isSplit(write.key) && !this.#wasHeldBack(write, receiver);
   }
 
   /** Compares the senders' results with what was handled. The actors of `unstableKeys` may drop their mailboxes. */
