@@ -45,6 +45,8 @@ export class RunningKeys implements RunningKeySource {
       const answers = await this.#search({ kind, shards, wanted }, options);
       // The page ends with the first answer that was cut short, because that node may have the next key.
       const last = answers.filter(({ isCut }) => isCut).map(({ keys }) => keys.at(-1)!).sort(compareText)[0];
+      // This node may have answered for itself, and so have used its turn of the event loop already.
+      if (last !== undefined) await this.#options.clock.yield();
       const page = answers.flatMap(({ keys, node }) => keys.map((key) => ({ key, node })))
         .filter(({ key }) => last === undefined || compareText(key, last) <= 0)
         .sort((a, b) => compareText(a.key, b.key));
