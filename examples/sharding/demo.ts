@@ -25,6 +25,8 @@ const ready: NodeProcess[] = [];
 let requests = 0;
 
 async function start(id: string): Promise<void> {
+  // A real service lists the same two or more seeds on every node. Here the ports are random, so a node gets all nodes
+  // that run.
   const SEEDS = ready.map(({ seed }) => seed).join();
   const child = new Deno.Command(Deno.execPath(), {
     args: ["run", "--quiet", "--allow-net", "--allow-env", import.meta.resolve("./main.ts")],
