@@ -1,9 +1,12 @@
+import { durableActors } from "./durable_actors/checker.ts";
 import { ends } from "./ends/checker.ts";
 import { local } from "./local/checker.ts";
 import { members } from "./members/checker.ts";
 import { messages } from "./messages/checker.ts";
+import { pages } from "./pages/checker.ts";
 import { resends } from "./resends/checker.ts";
 import type { Checker } from "./runner/checker.ts";
+import { workflows } from "./workflows/checker.ts";
 
 /** All checkers. The gate, the slow suite and the table of guarantees find them here. */
 export const CHECKERS: readonly Checker[] = [
@@ -12,4 +15,7 @@ export const CHECKERS: readonly Checker[] = [
   resends,
   ends,
   members,
+  durableActors,
+  workflows,
+  pages,
 ];

@@ -1,0 +1,155 @@
+/**
+ * What the clients of durable actors do, as plain data, and how a seed draws it.
+ * @module
+ */
+
+import type { Dice } from "../runner/dice.ts";
+import type { Fault } from "../world/faults.ts";
+import { drawFaults, drawMoment, drawSetup, type Moment, type ReplicasSetup } from "../world/weather.ts";
+
+/** An actor. Its kind says how it keeps its log. */
+export interface Place {
+  readonly kind: "plain" | "events" | "rows";
+  readonly key: string;
+}
+
+/** A handler makes its change and requests all its effects before it meets its fate. */
+export interface Change {
+  /** The last two depend on the length of the log, so a repeat that is handled again may end differently. */
+  readonly fate: "ok" | "reject" | "throw" | "reject if odd" | "throw if odd";
+  /** The first run of a flaky tell's handler fails. */
+  readonly tells: readonly (Place & { readonly isAsync: boolean; readonly isFlaky: boolean })[];
+  /** If `ms` is null, the timer is cancelled. */
+  readonly timer?: { readonly name: string; readonly ms: number | null; readonly isAsync: boolean };
+  readonly start?: "by key" | "with reply";
+  readonly tellsMemory?: boolean;
+  readonly deletes?: boolean;
+}
+
+/** One message. Without a change, it only reads. */
+export interface Request {
+  readonly id: string;
+  readonly change?: Change;
+  readonly isAsync: boolean;
+  readonly isTell: boolean;
+  readonly isKeyed: boolean;
+  readonly timeout: number;
+  /** From 64 KB on, a message takes the connection for large ones. */
+  readonly paddingBytes: number;
+  /** The further calls with the same idempotency key, from any replica. */
+  readonly repeats: readonly { readonly afterMs: number; readonly from: number }[];
+  /** Whether it is repeated once more when all faults are over. */
+  readonly isRepeatedLast: boolean;
+  /** The time until the next request of the burst. */
+  readonly pauseMs: number;
+}
+
+/** Requests of one client to one actor, which do not wait for each other. */
+export interface Burst extends Moment {
+  readonly kind: "burst";
+  readonly place: Place;
+  readonly requests: readonly Request[];
+  /** This long after the last request, all connections of the client's replica are reset. */
+  readonly resetsAfterMs?: number;
+}
+
+export type Step = Fault | Burst | Moment & { readonly kind: "index query" };
+
+/** The actors of this key are deleted now and then. */
+export const DELETED_KEY = "d";
+export const LASTING_KEYS = ["a", "b", "c"] as const;
+export const PLACES: readonly Place[] = (["plain", "events", "rows"] as const)
+  .flatMap((kind) => [...LASTING_KEYS, DELETED_KEY].map((key) => ({ kind, key })));
+
+/** The default of an ask. Shorter timeouts may expire in any weather. */
+export const DEFAULT_TIMEOUT_MS = 5_000;
+
+const BURSTS = 50;
+
+export function nameOf({ kind, key }: Place): string {
+  return `${kind}/${key}`;
+}
+
+export function draw(dice: Dice, seed: number): { setup: ReplicasSetup; steps: Step[] } {
+  const setup = drawSetup(dice, seed);
+  const faults = drawFaults(dice, setup);
+  const traits = { setup, hasLargeMessages: dice.chance(0.2) };
+  const bursts = dice.times(
+    BURSTS,
+    (index) => ({ ...drawMoment(dice, faults), ...drawBurst(dice, `b${index}`, traits) }),
+  );
+  const queries = dice.times(6, (): Step => ({ kind: "index query", ...drawMoment(dice, faults) }));
+  return { setup, steps: [...faults, ...bursts, ...queries].sort((a, b) => a.at - b.at) };
+}
+
+/** A burst without each of its requests. */
+export function simplify(step: Step): Step[] {
+  if (step.kind !== "burst" || step.requests.length === 1) return [];
+  return step.requests.map((_, index) => ({ ...step, requests: step.requests.toSpliced(index, 1) }));
+}
+
+interface Traits {
+  readonly setup: ReplicasSetup;
+  readonly hasLargeMessages: boolean;
+}
+
+function drawBurst(dice: Dice, name: string, traits: Traits): Omit<Burst, keyof Moment> {
+  const { weather, delayMs, store } = traits.setup;
+  const place = dice.pick(PLACES);
+  const shape = weather === "resets" ? dice.mostly("plain", 0.2, ["flood", "cut off", "cut off"]) : "plain";
+  const count = shape === "flood" ? 24 : dice.pick([1, 2, 4, 8]);
+  const requests = dice.times(count, (index) => drawRequest(dice, `${name}r${index}`, place, traits));
+  if (shape === "plain") return { kind: "burst", place, requests };
+  if (shape === "flood") {
+    // A flood fills the buffers of a connection before that is reset.
+    const large = requests.map((request) => ({ ...request, paddingBytes: 20_000, pauseMs: 0.01 }));
+    return { kind: "burst", place, requests: large, resetsAfterMs: 0 };
+  }
+  // These calls lose their connection while they are being stored, and run out of time before they can be resent.
+  const resetsAfterMs = delayMs + dice.below(store!.delayMs);
+  const hasty = requests.map((request) => {
+    return {
+      ...request,
+      isKeyed: true,
+      isTell: false,
+      timeout: resetsAfterMs + 1 + dice.below(2 * delayMs),
+      pauseMs: 0,
+    };
+  });
+  return { kind: "burst", place, requests: hasty, resetsAfterMs };
+}
+
+function drawRequest(dice: Dice, id: string, place: Place, { setup, hasLargeMessages }: Traits): Request {
+  const change = dice.chance(0.75) ? drawChange(dice, id, place, setup) : undefined;
+  const timeout = dice.chance(0.25) ? 1 + dice.below(dice.pick([10, 10, 60, 1_000])) : DEFAULT_TIMEOUT_MS;
+  const isKeyed = dice.chance(0.3);
+  const drawRepeat = () => ({ afterMs: dice.pick([0, 5, 50, 1_000, 4_000, 10_000]), from: dice.below(60) });
+  return {
+    id,
+    ...change && { change },
+    // Only an async handler can read a whole collection for the archive.
+    isAsync: dice.chance(0.3) || (place.kind === "rows" && change?.deletes === true),
+    isTell: change !== undefined && timeout === DEFAULT_TIMEOUT_MS && dice.chance(0.1),
+    isKeyed,
+    timeout,
+    paddingBytes: hasLargeMessages && dice.chance(0.15) ? 70_000 : 0,
+    repeats: dice.times(isKeyed ? dice.below(3) : 0, drawRepeat),
+    isRepeatedLast: isKeyed && dice.chance(0.2),
+    pauseMs: dice.mostly(0, 0.5, [1, 5, 30]),
+  };
+}
+
+function drawChange(dice: Dice, id: string, place: Place, { isPatient }: ReplicasSetup): Change {
+  const receiver = dice.pick(PLACES);
+  const drawTell = () => ({ ...receiver, isAsync: dice.chance(0.2), isFlaky: dice.chance(0.05) });
+  // The longest timer is due when its shard has long been dormant.
+  const ms = dice.chance(0.85) ? dice.pick([0, 20, 1_000, 8_000, isPatient ? 70_000 : 300]) : null;
+  return {
+    fate: dice.mostly("ok", 0.45, ["reject", "throw", "reject if odd", "throw if odd"]),
+    tells: dice.times(dice.pick([0, 0, 0, 1, 3]), drawTell),
+    ...dice.chance(0.15) && { timer: { name: dice.pick([id, "shared"]), ms, isAsync: dice.chance(0.3) } },
+    ...dice.chance(0.04) && { start: dice.pick(["by key", "with reply"]) },
+    ...dice.chance(0.05) && { tellsMemory: true },
+    ...place.key === DELETED_KEY && dice.chance(0.25) && { deletes: true },
+  };
+}

@@ -1,0 +1,40 @@
+/** What the checker of workflows demands. */
+export const LAWS = {
+  "a started workflow ends": "Each workflow whose start was stored or answered is done or undone in the end.",
+  "one key starts one workflow":
+    "Of the starts of one key, at most one is the first, and its input is the one that runs.",
+  "not-delivered changes nothing": "A start, send or ask that has failed as not delivered has stored nothing.",
+  "a shutdown fails nothing": "While replicas only come and go gracefully, no call of a running replica fails.",
+  "a wait ends": "Each ask and each wait for a result settles, unless its own process ends.",
+  "a wait outlasts a failed read": "No ask and no wait for a result fails with the store's own error.",
+  "an end is final": "The result that a caller gets is the one that the workflow keeps.",
+  "an accepted cancel undoes": "A workflow whose cancel has returned true is not done.",
+  "nothing is undone without a reason": "Only a cancel, a timeout, a rejection or a parent undoes a workflow.",
+  "a message is received once": "A workflow receives each message at most once, however often it is sent with its key.",
+  "an accepted message is received or reported": "A workflow receives each accepted message, or reports it at its end.",
+  "a rejected message is not received": "A workflow receives no message whose senders were all rejected.",
+  "a retry gets the first answer": "A message that was accepted is not rejected when it is sent again with its key.",
+  "only one result is stored": "All replays and callers see the same result of a step, a race or a receive.",
+  "a stored step never runs again": "No attempt of a step starts after its result has been seen.",
+  "a shutdown repeats no step": "While replicas only come and go gracefully, no step succeeds twice.",
+  "a step has one key": "All attempts of a step have the same idempotency key.",
+  "a step's message is handled once": "Each message through a step's at is handled once, and has one reply.",
+  "a tell arrives": "Each stored tell of a workflow is handled.",
+  "each step is undone": "Each step with an effect is undone if its workflow is undone or it has lost a race.",
+  "a done workflow undoes nothing": "No step of a done workflow is undone, unless it has lost a race.",
+  "an undo gets the result": "An undo is given the stored result of its step.",
+  "undos run in reverse order": "An undo starts only when those of all later steps have ended.",
+  "no step starts after its undo": "No attempt of a step starts after its undo has started.",
+  "a child follows its parent": "The work of a called workflow stays if and only if its parent is done.",
+  "a queue's limits hold": "No more jobs and steps run than limit, groupLimit and concurrency allow.",
+  "no slot leaks": "When all workflows have ended, the queue is empty.",
+  "each scheduled time runs once": "A schedule starts one run for each of its times.",
+} as const;
+
+/** The cases that the laws let pass, each with the words of its exception in the guarantees. */
+export const EXCUSES = {
+  "a stalled replica starts a step late": "if its replica is blocked or",
+} as const;
+
+export type Law = keyof typeof LAWS;
+export type Excuse = keyof typeof EXCUSES;

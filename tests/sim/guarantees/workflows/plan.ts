@@ -1,0 +1,188 @@
+/**
+ * Random programs for workflows, and what their clients do, as plain data.
+ * @module
+ */
+
+import type { Dice } from "../runner/dice.ts";
+import type { Fault } from "../world/faults.ts";
+import { drawFaults, drawMoment, drawSetup, type Moment, type ReplicasSetup } from "../world/weather.ts";
+
+export interface Setup extends ReplicasSetup {
+  readonly queue: { readonly limit?: number; readonly groupLimit?: number; readonly concurrency?: number };
+  /** With few permits, shards are lent. */
+  readonly maxSteps: number;
+  /** The timeout of each workflow, or null. */
+  readonly timeout: number | null;
+  /** What the schedule does while its previous run has not ended. */
+  readonly busy: "allow" | "wait";
+}
+
+/** A step of a workflow. */
+export interface Task {
+  readonly is: "step";
+  readonly name: string;
+  readonly ms: number;
+  /** So many attempts fail, after some or all of their effects. */
+  readonly failures: number;
+  /** The number of its messages through `at`. */
+  readonly sends: number;
+  /** Whether it saves its progress between those messages. */
+  readonly saves: boolean;
+  readonly hasUndo: boolean;
+  readonly isRejected: boolean;
+  readonly abortOnCancel: boolean;
+}
+
+export type Action =
+  | Task
+  | { readonly is: "sleep" | "receive" | "tell"; readonly name: string; readonly ms: number }
+  | { readonly is: "map" | "race"; readonly name: string; readonly parts: readonly Task[] }
+  | { readonly is: "call" | "start"; readonly name: string; readonly job: Job };
+
+/** The input of a workflow, which is the program that it runs. */
+export interface Job {
+  readonly kind: "free" | "queued";
+  /** Tells apart the starts of one key. */
+  readonly start: number;
+  readonly group: string;
+  readonly actions: readonly Action[];
+  /** How often the program is still to run `again`. */
+  readonly repeats: number;
+}
+
+/** A report names only the type of a message, so each message to a workflow has its own. */
+export const NOTE_TYPES = ["m0", "m1", "m2", "m3"] as const;
+export type NoteType = typeof NOTE_TYPES[number];
+
+export interface NoteCall {
+  readonly is: "send" | "ask";
+  readonly type: NoteType;
+  readonly isKeyed: boolean;
+  readonly early: boolean;
+}
+
+/** One call about a workflow, from any replica. A start without a timeout has null. */
+export type Call =
+  & { readonly afterMs: number; readonly from: number }
+  & (NoteCall | { readonly is: "start"; readonly timeout: number | null } | { readonly is: "cancel" });
+
+/** A key with its program, and all calls about it. */
+export interface Order extends Moment {
+  readonly kind: "order";
+  readonly key: string;
+  readonly job: Job;
+  readonly calls: readonly Call[];
+}
+
+export type Step = Fault | Order;
+
+const ORDERS = 16;
+const QUEUES: readonly Setup["queue"][] = [
+  { limit: 1 },
+  { limit: 2 },
+  { limit: 3, groupLimit: 1 },
+  { concurrency: 1 },
+  { concurrency: 2 },
+  { concurrency: 2, limit: 3 },
+];
+
+export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } {
+  const setup: Setup = {
+    ...drawSetup(dice, seed),
+    queue: dice.pick(QUEUES),
+    maxSteps: dice.pick([1, 2, 100]),
+    timeout: dice.pick([null, null, 6_000]),
+    busy: dice.pick(["allow", "wait"]),
+  };
+  const faults = drawFaults(dice, setup);
+  const orders = dice.times(ORDERS, (index): Order => {
+    const job = drawJob(dice, dice.pick(["g", "h"]), 0);
+    return { kind: "order", ...drawMoment(dice, faults), key: `w${index}`, job, calls: drawCalls(dice, setup) };
+  });
+  return { setup, steps: [...faults, ...orders].sort((a, b) => a.at - b.at) };
+}
+
+/** An order without each of its actions, and without each of its calls. */
+export function simplify(step: Step): Step[] {
+  if (step.kind !== "order") return [];
+  const { job, calls } = step;
+  return [
+    ...job.actions.map((_, index) => ({ ...step, job: { ...job, actions: job.actions.toSpliced(index, 1) } })),
+    ...calls.map((_, index) => ({ ...step, calls: calls.toSpliced(index, 1) })),
+  ];
+}
+
+/** The steps of an action. */
+export function tasksOf(action: Action): readonly Task[] {
+  if (action.is === "step") return [action];
+  return "parts" in action ? action.parts : [];
+}
+
+/** Whether a program, or one that it calls, has a step that rejects. */
+export function rejects({ actions }: Job): boolean {
+  return actions.some((action) =>
+    action.is === "call" ? rejects(action.job) : tasksOf(action).some((t) => t.isRejected)
+  );
+}
+
+function drawCalls(dice: Dice, { weather }: Setup): Call[] {
+  const soon = () => Math.round(dice.pick([5, 20, 60, 200, 600, 1_500, 3_000]) * (0.5 + dice.next()));
+  const after = (afterMs: number) => ({ afterMs, from: dice.below(60) });
+  const timeouts = weather === "calm" ? [5_000, null] : [10, 50, 5_000, 5_000, null];
+  // Several callers start one key, each with its own input.
+  const calls = dice.times(dice.pick([1, 1, 3]), (index): Call => {
+    return { is: "start", timeout: dice.pick(timeouts), ...after(index === 0 ? 0 : soon()) };
+  });
+  for (const type of NOTE_TYPES.slice(0, dice.pick([0, 2, 2, 4]))) {
+    const note: NoteCall = { is: dice.pick(["send", "ask"]), type, isKeyed: dice.chance(0.5), early: dice.chance(0.6) };
+    const afterMs = Math.round(soon() / 3);
+    calls.push({ ...note, ...after(afterMs) });
+    if (note.isKeyed) calls.push({ ...note, ...after(afterMs + soon()) });
+  }
+  if (dice.chance(0.2)) calls.push({ is: "cancel", ...after(soon()) });
+  return calls;
+}
+
+/** A tree of workflows has one group. Otherwise two trees could each hold the slot that the other needs. */
+function drawJob(dice: Dice, group: string, depth: number): Job {
+  const actions = dice.times(
+    1 + dice.below(depth === 0 ? 4 : 2),
+    (index) => drawAction(dice, `a${index}`, group, depth),
+  );
+  const kind = dice.chance(0.6) ? "queued" : "free";
+  // The time between its first and its last step shows that a job has a slot.
+  if (kind === "queued" && dice.chance(0.7)) actions.unshift(drawTask(dice, "first", false));
+  if (kind === "queued" && dice.chance(0.7)) actions.push(drawTask(dice, "last", false));
+  return { kind, start: 0, group, actions, repeats: dice.chance(0.1) ? 1 : 0 };
+}
+
+function drawAction(dice: Dice, name: string, group: string, depth: number): Action {
+  const is = dice.mostly(dice.pick(["step", "receive"]), 0.5, ["sleep", "tell", "map", "race", "call", "start"]);
+  switch (is) {
+    case "step":
+      return drawTask(dice, name, true);
+    case "call":
+    case "start":
+      return depth < 2 ? { is, name, job: drawJob(dice, group, depth + 1) } : drawTask(dice, name, true);
+    case "map":
+    case "race":
+      return { is, name, parts: dice.times(3, (index) => drawTask(dice, `${name}p${index}`, is === "map")) };
+    default:
+      return { is, name, ms: dice.pick([0, 100, 1_500]) };
+  }
+}
+
+function drawTask(dice: Dice, name: string, mayReject: boolean): Task {
+  const isRejected = mayReject && dice.chance(0.05);
+  return {
+    is: "step",
+    name,
+    ms: dice.pick([0, 5, 5, 50, 300, 1_200]),
+    failures: isRejected ? 0 : dice.pick([0, 0, 0, 0, 1, 2]),
+    sends: isRejected ? 0 : dice.pick([0, 0, 1, 3, 3]),
+    saves: dice.chance(0.5),
+    hasUndo: dice.chance(0.6),
+    isRejected,
+    abortOnCancel: dice.chance(0.15),
+  };
+}

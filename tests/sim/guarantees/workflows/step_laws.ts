@@ -1,0 +1,119 @@
+/**
+ * The laws about steps, their messages and their undos.
+ * @module
+ */
+
+import type { History } from "../runner/history.ts";
+import type { End } from "./call_laws.ts";
+import type { Excuse, Law } from "./laws.ts";
+import { type Task, tasksOf } from "./plan.ts";
+import { type Attempt, type Dossier, keyOf, type WorkflowRecord } from "./record.ts";
+
+type Judged = History<Law, Excuse>;
+
+/** Judges the attempts of a history by the ids that the ledgers have handled. */
+export class StepJudge {
+  readonly #history: Judged;
+  readonly #record: WorkflowRecord;
+  readonly #handled: Map<string, string[]>;
+
+  constructor(history: Judged, record: WorkflowRecord, handled: readonly string[]) {
+    this.#history = history;
+    this.#record = record;
+    this.#handled = Map.groupBy(handled, (id) => id);
+  }
+
+  /** The laws that hold however a workflow ends. */
+  checkRepeats(): void {
+    for (const [id, { length }] of this.#handled) {
+      if (length > 1) this.#violate("a step's message is handled once", id, `is handled ${length} times`);
+    }
+    for (const attempts of Map.groupBy(this.#record.attempts, ({ id, isUndo }) => `${id} ${isUndo}`).values()) {
+      const { id, isUndo } = attempts[0]!;
+      const keys = new Set(attempts.map(({ idempotencyKey }) => idempotencyKey));
+      if (keys.size > 1) this.#violate("a step has one key", id, `has had ${keys.size}`);
+      const storedSince = isUndo ? Infinity : this.#record.facts.get(id)?.since ?? Infinity;
+      for (const late of attempts.filter(({ began }) => began > storedSince)) {
+        if (this.#isStale(late)) this.#history.excuse("a stalled replica starts a step late");
+        else this.#violate("a stored step never runs again", id, `does on ${late.run.name}`);
+      }
+      if (attempts.filter(({ hasSucceeded }) => hasSucceeded).length < 2) continue;
+      this.#history.count("steps that succeed twice");
+      if (this.#record.replicas.setup.weather === "calm") this.#violate("a shutdown repeats no step", id, "ran twice");
+    }
+  }
+
+  /** The effects of a done workflow stay, and those of an undone one are all undone, in reverse order. */
+  checkEffects({ key, job }: Dossier, end: End): void {
+    // `again` ends the chance to undo. Without a trace of the last round, it is unknown whether that has started.
+    if (job.repeats > 0 && !this.#record.attempts.some(({ id }) => id.startsWith(`${key} r0 `))) return;
+    for (const action of job.actions) {
+      const id = `${key} r0 ${action.name}`;
+      const fact = this.#record.valueOf(id);
+      if (action.is === "tell" && fact !== undefined && !this.#handled.has(id)) {
+        this.#violate("a tell arrives", id, "is missing");
+      }
+      for (const task of tasksOf(action)) {
+        const isKept = end === "done" && (action.is !== "race" || fact === task.name);
+        this.#checkTask(`${key} r0 ${task.name}`, task, isKept);
+      }
+    }
+    this.#checkUndoOrder(job.actions.filter(({ is }) => is === "step").map(({ name }) => `${key} r0 ${name}`));
+  }
+
+  /** The work of a called child stays if and only if its parent is done. */
+  checkChild({ key, parent }: Dossier, end: End, parentStatus: string | undefined): void {
+    if (parent?.is !== "call" || !parent.id.includes(" r0 ")) return;
+    const isUndone = this.#undosOf(parent.id).some(({ hasSucceeded }) => hasSucceeded);
+    if ((end === "done" && !isUndone) === (parentStatus === "done")) return;
+    const text = `${key} is ${end}, its call is ${isUndone ? "" : "not "}undone, and its parent is ${parentStatus}`;
+    this.#history.violate("a child follows its parent", text, key, parent.key);
+  }
+
+  #checkTask(id: string, task: Task, isKept: boolean): void {
+    const attempts = this.#record.attempts.filter((attempt) => attempt.id === id && !attempt.isUndo);
+    const undos = this.#undosOf(id);
+    const result = this.#record.valueOf(id);
+    if (result !== undefined) {
+      for (let index = 0; index < task.sends; index++) {
+        if (!this.#handled.has(`${id} #${index}`)) this.#violate("a step's message is handled once", id, "lacks one");
+      }
+      if (undos.some((undo) => undo.result !== result)) this.#violate("an undo gets the result", id, "has not");
+    }
+    if (isKept && undos.length > 0) this.#violate("a done workflow undoes nothing", id, "is undone");
+    const hasEffect = attempts.some(({ hasSucceeded }) => hasSucceeded) || this.#handled.has(`${id} #0`);
+    if (!isKept && task.hasUndo && hasEffect && !undos.some(({ hasSucceeded }) => hasSucceeded)) {
+      this.#violate("each step is undone", id, "is not");
+    }
+    for (const late of attempts.filter(({ began }) => began > (undos[0]?.began ?? Infinity))) {
+      if (this.#isStale(late)) this.#history.excuse("a stalled replica starts a step late");
+      else this.#violate("no step starts after its undo", id, `does on ${late.run.name}`);
+    }
+  }
+
+  #checkUndoOrder(ids: readonly string[]): void {
+    let earlier: Attempt | undefined;
+    for (const id of ids.filter((id) => this.#record.facts.has(id))) {
+      const undos = this.#undosOf(id);
+      const undone = undos.find(({ hasSucceeded }) => hasSucceeded);
+      if (undone === undefined) continue;
+      if (earlier !== undefined && earlier.began < undone.ended!) {
+        this.#violate("undos run in reverse order", earlier.id, `is undone before ${id}`);
+      }
+      earlier = undos[0];
+    }
+  }
+
+  #undosOf(id: string): Attempt[] {
+    return this.#record.attempts.filter((attempt) => attempt.id === id && attempt.isUndo);
+  }
+
+  /** Whether the replica of an attempt had just stalled, so that it may have lost the shard without knowing. */
+  #isStale({ run, startedAt }: Attempt): boolean {
+    return this.#record.replicas.hasStalled(startedAt - 1_000, startedAt, [run.host]);
+  }
+
+  #violate(law: Law, id: string, text: string): void {
+    this.#history.violate(law, `${id} ${text}`, keyOf(id));
+  }
+}
