@@ -82,6 +82,26 @@ export class ExclusiveShards {
     return why === undefined ? await response : { kind: "moved", to: peers.self, why };
   }
 
+  /**
+   * Reopens the blank shards that another host still has, as when a seed that has restarted meets its cluster. Their
+   * states are offered only after a drain, and a message that came first would start an actor without its state.
+   */
+  async hostsChanged(): Promise<void> {
+    const { context: { clock }, peers: { self } } = this.#options;
+    const since = clock.now();
+    while (this.#terms.values().some(({ isBlank }) => isBlank) && !this.#members.isClosed) {
+      // The shards stay open meanwhile, so that a silent member delays no message.
+      const survey = await this.#members.survey();
+      if (survey.kind === "complete") {
+        const others = [...survey.hosts].filter(([node]) => node !== self);
+        const held = others.flatMap(([, { claimed, closed }]) => [...claimed, ...closed.map(({ index }) => index)]);
+        return new Set(held).forEach((index) => this.#reopenIfBlank(index));
+      }
+      if (clock.now() - since >= STUCK_MS) return;
+      await this.#members.pause(since);
+    }
+  }
+
   /** Stops answering. No successor waits from now on, so any actors that are left are abandoned, because of `why`. */
   close(why: string): void {
     if (this.#members.isClosed) return;

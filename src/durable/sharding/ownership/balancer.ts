@@ -136,7 +136,10 @@ export class Balancer {
       const kind = kinds.get(name)!;
       const { assignedNodes } = kind;
       kind.setHosts(this.hostsOf(name));
-      if (kind.assignedNodes !== assignedNodes) this.#reconciler.request();
+      if (kind.assignedNodes !== assignedNodes) {
+        this.#reconciler.request();
+        this.exclusive.get(name)?.hostsChanged();
+      }
       this.loans.get(name)?.refresh();
     }
     if (this.#isLeaving) return;

@@ -52,8 +52,8 @@ for (const offsetMs of [0, 250, 500, 750]) {
   });
 }
 
-testWithoutStore("states move to a host that was alone at first", async (fleet) => {
-  const old = await startOld(fleet);
+/** Starts the host "new", which opens all shards before it finds the node "old". */
+async function startAlone(fleet: Fleet): Promise<Member> {
   const partition = fleet.sim.partition(["old"], ["new"]);
   const next = await fleet.sim.start("new", async (process) => {
     const node = new ClusterNode("new", process.addr, process);
@@ -63,9 +63,48 @@ testWithoutStore("states move to a host that was alone at first", async (fleet) 
   });
   fleet.host(next, HANDOVER);
   partition.heal();
+  return next;
+}
+
+testWithoutStore("states move to a host that was alone at first", async (fleet) => {
+  const old = await startOld(fleet);
+  const next = await startAlone(fleet);
   await fleet.sim.advance(15_000);
   await fleet.stop(old);
   await assertAllKept(fleet, next);
+});
+
+testWithoutStore("a host that was alone at first starts no key while the previous actor stops", async (fleet) => {
+  await startOld(fleet, { stopMs: 2_000 });
+  const next = await startAlone(fleet);
+  await fleet.sim.until(() => fleet.lives.some(({ stopReason }) => stopReason === "moved"), 30_000);
+  await fleet.sim.advance(500);
+  await assertAllKept(fleet, next);
+});
+
+testWithoutStore(
+  "a host that was alone at first takes states from a host that has already withdrawn",
+  async (fleet) => {
+    const old = await startOld(fleet, { stopMs: 15_000, stopTimeout: 20_000 });
+    const closed = old.entities.close();
+    const next = await startAlone(fleet);
+    await fleet.sim.run(closed);
+    await assertAllKept(fleet, next);
+  },
+);
+
+testWithoutStore("the first host starts new keys at once after a join, although a member is silent", async (fleet) => {
+  const first = await fleet.start("first", HANDOVER);
+  await fleet.start("silent");
+  const second = await fleet.start("second");
+  fleet.sim.pause("silent", 4_000);
+  fleet.host(second, HANDOVER);
+  await fleet.sim.advance(1_000);
+  for (const key of KEYS) tell(first.entities.at(Lists, key)).add({ item: "x" });
+  await fleet.sim.advance(100);
+  assertEquals([...new Set(fleet.running.map(({ node }) => node))], ["first"]);
+  await fleet.sim.advance(5_000);
+  await assertAllKept(fleet, first);
 });
 
 testBoth("states pass through a host that closes before they have reached it", async (fleet) => {
