@@ -3,6 +3,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { AskTimeoutError, MailboxClosedError, MessageRefusedError } from "../../../../../mod.ts";
 import { type KeysOptions, workflow } from "../../../../../src/durable/mod.ts";
+import { OwnerReads } from "../../../../../src/durable/sharding/in_memory/owner_reads.ts";
 import {
   type Fleet,
   HANDOVER,
@@ -160,4 +161,15 @@ testWithStore("a lookup of an unknown key names a silent store, and outlasts a s
   await assertRejects(() => fleet.sim.run(hasty), AskTimeoutError, "the store does not answer");
   heal();
   assertEquals(await fleet.sim.run(patient), undefined);
+});
+
+testWithStore("a lookup of an unknown key repeats a read of the store that has failed", async (fleet) => {
+  const [one] = await startHosts(fleet, ["one"]);
+  const { after } = OwnerReads.prototype;
+  using _ = { [Symbol.dispose]: () => void Object.assign(OwnerReads.prototype, { after }) };
+  OwnerReads.prototype.after = (number) => {
+    OwnerReads.prototype.after = after;
+    return { number, claimed: Promise.reject(new Error("The database restarts")) };
+  };
+  assertEquals(await fleet.sim.run(one!.entities.locate(Lists, "a")), undefined);
 });
