@@ -19,7 +19,28 @@ export interface Row {
   readonly tests?: readonly string[];
 }
 
-const SUMMARY: Row[] = [];
+const SUMMARY: Row[] = [
+  {
+    says: "after a crash, its state is",
+    laws: ["durable_actors: a change is stored before its reply", "workflows: only one result is stored"],
+  },
+  {
+    says: "once, with an idempotency key",
+    laws: [
+      "messages: at most once",
+      "durable_actors: a message is handled once",
+      "workflows: a message is received once",
+    ],
+  },
+  {
+    says: "an effect outside Cinema happens",
+    laws: ["local: at most once", "workflows: a step has one key", "workflows: a started workflow ends"],
+  },
+  {
+    says: "in a network partition",
+    laws: ["durable_actors: answers come from the stored history", "workflows: only one result is stored"],
+  },
+];
 
 const ACTORS: Row[] = [
   {
@@ -152,11 +173,149 @@ const BETWEEN_PROCESSES: Row[] = [
   },
 ];
 
-const DURABLE_ACTORS: Row[] = [];
+const DURABLE_ACTORS: Row[] = [
+  {
+    says: "A change is stored before its reply is sent",
+    laws: [
+      "durable_actors: a change is stored before its reply",
+      "durable_actors: a follower sees the stored events",
+      "durable_actors: a projection sees the stored events",
+    ],
+    reason: "A simulated store has no disk, so only a real database can show what survives a crash of the machine.",
+    tests: ["tests/postgres/chaos/soak.ts"],
+  },
+  {
+    says: "A handler that throws leaves the stored state unchanged",
+    laws: [
+      "durable_actors: a throw changes nothing",
+      "durable_actors: not-delivered changes nothing",
+      "durable_actors: errors are the documented ones",
+      "durable_actors: every call settles",
+      "workflows: not-delivered changes nothing",
+    ],
+  },
+  {
+    says: "are stored with its change",
+    laws: [
+      "durable_actors: effects go with their change",
+      "durable_actors: a message is handled once",
+      "durable_actors: stored tells keep their order",
+      "durable_actors: a timer fires once",
+      "durable_actors: no timer is early",
+      "durable_actors: a due timer comes first",
+      "workflows: a tell arrives",
+    ],
+    reason: "No handler in the histories crashes its process, so nothing is postponed.",
+    tests: ["tests/src/durable/host/crash_backoff_test.ts"],
+  },
+  {
+    says: "For a day, a retry with the same idempotency key",
+    laws: ["durable_actors: a retry gets the first answer", "workflows: a retry gets the first answer"],
+    reason: "A history lasts minutes, and a simulated day of a cluster would take too long.",
+    tests: ["tests/src/durable/actor/idempotency_test.ts"],
+  },
+  {
+    says: "Only one node can write an actor's state",
+    laws: [
+      "durable_actors: a change is stored before its reply",
+      "durable_actors: answers come from the stored history",
+    ],
+  },
+  {
+    says: "A reply reflects every change",
+    laws: ["durable_actors: a reply reflects earlier answers"],
+  },
+  {
+    says: "graceful shutdown fails no message",
+    laws: [
+      "durable_actors: a shutdown fails nothing",
+      "durable_actors: nothing is held",
+      "workflows: a shutdown fails nothing",
+      "workflows: a shutdown repeats no step",
+      "pages: nothing is held",
+    ],
+  },
+  {
+    says: "When an actor moves, its timers still fire",
+    laws: [
+      "durable_actors: a timer fires once",
+      "durable_actors: no caller is needed",
+      "durable_actors: a sender's order is kept",
+      "workflows: each scheduled time runs once",
+    ],
+  },
+  {
+    says: "Messages still in a mailbox are lost",
+    reason: "This paragraph names two losses, and promises nothing that a history could break.",
+  },
+];
 
-const WORKFLOWS: Row[] = [];
+const WORKFLOWS: Row[] = [
+  {
+    says: "A started workflow continues until",
+    laws: [
+      "workflows: a started workflow ends",
+      "workflows: nothing is held",
+      "workflows: a wait ends",
+      "workflows: a wait outlasts a failed read",
+      "workflows: an end is final",
+      "workflows: an accepted cancel undoes",
+      "workflows: nothing is undone without a reason",
+      "workflows: each step is undone",
+      "workflows: a done workflow undoes nothing",
+      "workflows: an undo gets the result",
+      "workflows: undos run in reverse order",
+      "workflows: a child follows its parent",
+      "workflows: a queue's limits hold",
+      "workflows: no slot leaks",
+    ],
+  },
+  {
+    says: "One key starts one workflow",
+    laws: ["workflows: one key starts one workflow"],
+  },
+  {
+    says: "A step whose result is stored never runs again",
+    laws: [
+      "workflows: a stored step never runs again",
+      "workflows: no step starts after its undo",
+      "workflows: a step's message is handled once",
+    ],
+  },
+  {
+    says: "Two attempts of a step can overlap",
+    laws: ["workflows: only one result is stored"],
+  },
+  {
+    says: "An accepted message is either received",
+    laws: ["workflows: an accepted message is received or reported", "workflows: a rejected message is not received"],
+  },
+];
 
-const PAGES: Row[] = [];
+const PAGES: Row[] = [
+  {
+    says: "sees every stored event of an actor once and in order",
+    laws: [
+      "pages: a page sees each event once and in order",
+      "pages: streams go on",
+      "pages: a live answer is current",
+      "pages: every call settles",
+      "pages: no call fails for good",
+      "pages: a call is handled once",
+      "pages: an abandoned call is handled at most once",
+      "pages: a call gets its own reply",
+      "pages: calls keep their order",
+    ],
+  },
+  {
+    says: "gets a list with a page before",
+    laws: [
+      "pages: a room knows a page before its calls",
+      "pages: no list is older than an arrival",
+      "pages: the last list is right",
+    ],
+  },
+];
 
 export const TABLE: readonly Row[] = [
   ...SUMMARY,

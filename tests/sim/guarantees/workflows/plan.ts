@@ -3,6 +3,7 @@
  * @module
  */
 
+import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
 import type { Dice } from "../runner/dice.ts";
 import type { Fault } from "../world/faults.ts";
 import { drawFaults, drawMoment, drawSetup, type Moment, type ReplicasSetup } from "../world/weather.ts";
@@ -76,7 +77,7 @@ export interface Order extends Moment {
 
 export type Step = Fault | Order;
 
-const ORDERS = 16;
+const ORDERS = 14;
 const QUEUES: readonly Setup["queue"][] = [
   { limit: 1 },
   { limit: 2 },
@@ -99,7 +100,8 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     const job = drawJob(dice, dice.pick(["g", "h"]), 0);
     return { kind: "order", ...drawMoment(dice, faults), key: `w${index}`, job, calls: drawCalls(dice, setup) };
   });
-  return { setup, steps: [...faults, ...orders].sort((a, b) => a.at - b.at) };
+  const interrupted = faults.flatMap((fault, index) => drawInterrupted(dice, fault, `f${index}`));
+  return { setup, steps: [...faults, ...orders, ...interrupted].sort((a, b) => a.at - b.at) };
 }
 
 /** An order without each of its actions, and without each of its calls. */
@@ -123,6 +125,23 @@ export function rejects({ actions }: Job): boolean {
   return actions.some((action) =>
     action.is === "call" ? rejects(action.job) : tasksOf(action).some((t) => t.isRejected)
   );
+}
+
+/** Workflows that a fault meets at a delicate moment: amid the messages of a step, or before the reply to an ask. */
+function drawInterrupted(dice: Dice, fault: Fault, name: string): Order[] {
+  const start: Call = { is: "start", timeout: null, afterMs: 0, from: 0 };
+  const orderOf = (index: number, actions: Action[], ...calls: Call[]): Order => {
+    const job: Job = { kind: "free", start: 0, group: "g", actions, repeats: 0 };
+    const moment = { at: fault.at - 200 - dice.below(400), waitsForMove: false, from: 0 };
+    return { kind: "order", ...moment, key: `${name}w${index}`, job, calls: [start, ...calls] };
+  };
+  if ((fault.kind === "pause" || fault.kind === "isolation") && fault.ms > LEASE_MS) {
+    return dice.times(3, (index) => orderOf(index, [{ ...drawTask(dice, "a0", false), ms: 1_200, sends: 3 }]));
+  }
+  if (fault.kind !== "leave" && fault.kind !== "failing reads") return [];
+  const actions: Action[] = [{ is: "sleep", name: "a0", ms: 1_500 }, { is: "receive", name: "a1", ms: 1_500 }];
+  const ask = { is: "ask", type: "m0", isKeyed: false, early: true, afterMs: 0 } as const;
+  return dice.times(2, (index) => orderOf(index, actions, { ...ask, from: dice.below(60) }));
 }
 
 function drawCalls(dice: Dice, { weather }: Setup): Call[] {

@@ -6,12 +6,13 @@
 
 import type { Clock } from "@cinema/cinema";
 import { Simulation } from "@cinema/cinema/testing";
+import type { RestartingStore } from "../../../src/durable/sharding/restarting_store.ts";
 import type { History } from "../runner/history.ts";
 import type { Departure, Fault } from "./faults.ts";
 import { inject } from "./inject.ts";
 import { Run, type Workload } from "./run.ts";
 import { type FleetSetup, STORE_HOST, storeSetupOf } from "./setup.ts";
-import { type StoreServer, storeServer } from "./store.ts";
+import { startStore } from "./store.ts";
 
 /** The laws that need no workload, which the fleet checks itself. */
 export const FLEET_LAWS = {
@@ -47,7 +48,7 @@ export class Fleet {
   release = 0;
   /** A clock that no fault stops. Like the store, it exists once `play()` has been called. */
   clock!: Clock;
-  storeServer!: StoreServer;
+  storeServer!: RestartingStore;
   readonly #workload: Workload;
   /** For each host that a plan can name, the one that stands in its place now. */
   readonly #places: Map<string, string>;
@@ -113,7 +114,7 @@ export class Fleet {
   /** Starts the hosts, and plays all that is planned. Then it waits until the nodes agree on the members. */
   async play(): Promise<void> {
     this.clock = await this.sim.start("world", ({ clock }) => clock);
-    this.storeServer = storeServer(storeSetupOf(this.setup), this.clock);
+    this.storeServer = startStore(storeSetupOf(this.setup), this.clock);
     for (const host of this.setup.hosts) await this.start(host);
     await this.#playAgenda();
     const startedAt = this.sim.now;

@@ -27,8 +27,6 @@ export interface StoreSetup {
   readonly forgets: boolean;
   /** The longest delay between a host and the store. */
   readonly delayMs: number;
-  /** If false, the store accepts the writes of former owners, which a checker must then notice. */
-  readonly isFenced: boolean;
 }
 
 /** The name of the store's host, for partitions. */
@@ -39,5 +37,5 @@ export const STORE_EPOCH = 1_800_000_000_000;
 
 /** The store of a setup, or a plain one if the setup does not describe it. */
 export function storeSetupOf({ store, delayMs }: FleetSetup): StoreSetup {
-  return store ?? { shards: 4, forgets: false, delayMs, isFenced: true };
+  return store ?? { shards: 4, forgets: false, delayMs };
 }

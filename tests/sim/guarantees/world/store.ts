@@ -9,27 +9,14 @@ import type { SimulatedProcess } from "@cinema/cinema/testing";
 import type { Batch } from "../../../../src/durable/store/batch.ts";
 import type { Commit } from "../../../../src/durable/store/store.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
-import { onlyShared, sharedStoreOf } from "../../../src/durable/engines.ts";
-import { removeFence } from "../../../src/durable/sharding/faulty_shared_store.ts";
 import { RestartingStore } from "../../../src/durable/sharding/restarting_store.ts";
-import { AuditedStore } from "../../../support/audited.ts";
 import type { Dice } from "../runner/dice.ts";
 import type { StoreFailure } from "./faults.ts";
 import { STORE_EPOCH, type StoreSetup } from "./setup.ts";
 
-/** A database server. A restart keeps all data, and ends all claims. */
-export interface StoreServer {
-  readonly store: Store;
-  restart(): void;
-}
-
-/** Starts the server of a fleet. No fault may stop `clock`. */
-export function storeServer({ shards, forgets, isFenced }: StoreSetup, clock: Clock): StoreServer {
-  const storeClock = { ...clock, now: () => STORE_EPOCH + clock.now() };
-  if (isFenced) return new RestartingStore(storeClock, shards, forgets);
-  const shared = sharedStoreOf(new AuditedStore({ shards, forgets }), storeClock);
-  removeFence(shared);
-  return { store: onlyShared(shared), restart() {} };
+/** Starts the store of a fleet, on a clock that no fault stops. A restart keeps all data, and ends all claims. */
+export function startStore({ shards, forgets }: StoreSetup, clock: Clock): RestartingStore {
+  return new RestartingStore({ ...clock, now: () => STORE_EPOCH + clock.now() }, shards, forgets);
 }
 
 /** The link of one process to the store. */

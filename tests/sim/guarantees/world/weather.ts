@@ -60,7 +60,7 @@ export function drawSetup(dice: Dice, seed: number): ReplicasSetup {
     hasServers: false,
     clocks: weather === "storm" && dice.chance(0.5) ? "drifting" : "offset",
     firstAfterMs: 5_000,
-    store: { shards: dice.pick([2, 4, 8]), forgets: dice.chance(0.2), delayMs: dice.pick([2, 10, 40]), isFenced: true },
+    store: { shards: dice.pick([2, 4, 8]), forgets: dice.chance(0.2), delayMs: dice.pick([2, 10, 40]) },
     idleTimeout: dice.pick([20, 500, 120_000]),
     isPatient: seed % 7 === 0,
   };

@@ -64,7 +64,7 @@ export class FaultyLink implements Store {
 }
 
 /** Makes a store in memory write each batch as if its sender still had the shard. */
-export function removeFence(store: SharedStore): void {
+function removeFence(store: SharedStore): void {
   const shardAt = store.shard.bind(store);
   store.shard = (kind, index) => {
     const shard = shardAt(kind, index);
