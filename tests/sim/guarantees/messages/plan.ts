@@ -92,12 +92,15 @@ export function draw(dice: Dice): { setup: Setup; steps: Step[] } {
   const kinds = dice.some([...FAULTS, "stop desk", "take name"]);
   const steps: Step[] = paths.includes("moving name") ? [{ kind: "take name", at: 5_000, host: "a" }] : [];
   let at = 8_000;
+  if (setup.entities === "with store" && dice.chance(0.5)) {
+    steps.push(...drawLostClaims(dice, at, setup));
+    at += 8_000;
+  }
   for (let left = 2 + dice.below(5); left > 0; left--) {
     at += dice.pick([20, 400, 3_000, 12_000]);
     const event = drawEvent(dice, dice.pick(kinds), at, setup);
     steps.push(event, ...drawBurstsAround(dice, event, setup.hosts, paths));
   }
-  if (setup.entities === "with store" && dice.chance(0.5)) steps.push(...drawLostClaims(dice, setup));
   return { setup, steps };
 }
 
@@ -136,18 +139,20 @@ function drawBurstsAround(dice: Dice, event: Fault | DeskChange, hosts: readonly
 }
 
 /**
- * Before the other faults, the store restarts and then fails some calls. Each node loses its shards, and sends messages
- * back until it has claimed them again. Meanwhile, later messages are already on their way to it.
+ * A host cannot reach the store for so long that it closes its shards, and then claims them again. The others have
+ * been silent meanwhile, so their first messages come back, while later ones are already on their way.
  */
-function drawLostClaims(dice: Dice, { hosts }: Setup): Step[] {
-  const at = 6_000;
+function drawLostClaims(dice: Dice, at: number, { hosts, delayMs }: Setup): Step[] {
   const host = dice.pick(hosts);
-  const drafts = dice.times(150, (): Draft => ({ way: "ask", gapMs: 10 }));
-  return [
-    { kind: "failing reads", at, host, share: 0.5, isEverywhere: true, ms: 1_500 },
-    { kind: "store restart", at, host },
-    ...hosts.map((to) => burstOf({ at: at - 100, host, to, path: "key" }, 0, drafts)),
-  ];
+  const ms = 7_000;
+  const asks = (count: number) => dice.times(count, (): Draft => ({ way: "ask", gapMs: delayMs / 10 }));
+  const bursts = hosts.filter((sender) => sender !== host).flatMap((sender) =>
+    hosts.flatMap((to) => [
+      burstOf({ at: at - 500, host: sender, to, path: "key" }, 0, asks(1)),
+      burstOf({ at: at + ms - delayMs, host: sender, to, path: "key" }, 0, asks(20)),
+    ])
+  );
+  return [{ kind: "failing reads", at, host, share: 1, isEverywhere: false, ms }, ...bursts];
 }
 
 function drawBurst(dice: Dice, place: Place): Burst {
