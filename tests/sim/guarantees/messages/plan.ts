@@ -90,7 +90,8 @@ export function draw(dice: Dice): { setup: Setup; steps: Step[] } {
     restartsKeys: dice.chance(0.5),
   };
   const kinds = dice.some([...FAULTS, "stop desk", "take name"]);
-  const steps: Step[] = paths.includes("moving name") ? [{ kind: "take name", at: 5_000, host: "a" }] : [];
+  const steps: Step[] = congestion({ at: 2_500, host: "a", to: "b", path: dice.pick(paths) });
+  if (paths.includes("moving name")) steps.push({ kind: "take name", at: 5_000, host: "a" });
   let at = 8_000;
   if (setup.entities === "with store" && dice.chance(0.5)) {
     steps.push(...drawLostClaims(dice, at, setup));
@@ -136,6 +137,12 @@ function drawBurstsAround(dice: Dice, event: Fault | DeskChange, hosts: readonly
     bursts.push(drawSteadyBurst(dice, { ...before, host: dice.pick(hosts), to: host }));
   }
   return bursts;
+}
+
+/** Before any fault, a slow desk gets more than may be in flight to it, and then the quick desk beside it is asked. */
+function congestion(place: Place): Burst[] {
+  const tells = Array.from({ length: 70 }, (): Draft => ({ way: "doSend", gapMs: 0 }));
+  return [burstOf(place, 70, tells), burstOf({ ...place, at: place.at + 200 }, 0, [{ way: "ask", gapMs: 0 }])];
 }
 
 /**
