@@ -5,7 +5,7 @@ import type { Scene } from "./scene.ts";
 
 type Context = ContextOf<Subject>;
 
-/** The actor of each place in the tree. It does what its blueprint and its jobs say, and shows all of it to the judge. */
+/** The actor of each place in the tree. It does what its blueprint and its jobs say, and shows that to the judge. */
 export class Subject extends MethodActor {
   readonly #scene: Scene;
   readonly #life: Life;

@@ -32,7 +32,7 @@ export const NAMES = ["x", "y", "z", "group"] as const;
 export function draw(dice: Dice): { setup: FleetSetup; steps: Step[] } {
   const hosts = ["a", "b", "c", "d", "e", "f"].slice(0, dice.pick([3, 4, 4, 6]));
   const setup: FleetSetup = { hosts, delayMs: dice.pick([1, 5, 30]), entities: "none", hasServers: false };
-  const kinds = dice.some([...FAULTS, "leave", "leave", "backlog"]);
+  const kinds = dice.some([...FAULTS, "leave", "leave", "backlog", "backlog"]);
   const steps: Step[] = [];
   let at = 5_000;
   for (let left = 2 + dice.below(7); left > 0; left--) {
