@@ -8,6 +8,7 @@ import type { PeerResponse } from "../../../../../src/durable/sharding/protocol/
 import type { RunOptions } from "../../../../../src/durable/sharding/routing/shard_task.ts";
 import { TakenCalls } from "../../../../../src/durable/sharding/routing/taken_calls.ts";
 import { ignore } from "../../../../../src/internal/waiting/ignore.ts";
+import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { test } from "../../../../support/pure.ts";
 import { range, senderAndHost } from "./sender_and_host.ts";
 
@@ -210,4 +211,99 @@ test("a result is forgotten after many later ones", async () => {
   for (const n of range(count)) await send("web", n + 1, 0);
   assertEquals(await send("web", count - 10_000, 1), count - 10_000);
   assertEquals(await send("web", 1, 1), count + 1);
+});
+
+/** The attempts of one call, whose runs the test ends itself. */
+function attemptsOf(isTell = false) {
+  const taken = new TakenCalls();
+  const runs: { hasBegun: boolean; isCancelled: boolean; holdOpen(): void; end(response: PeerResponse): void }[] = [];
+  const run = ({ opened }: RunOptions) =>
+    new Promise<PeerResponse>((end) => {
+      const state = { hasBegun: true, isCancelled: false, holdOpen: () => {}, end };
+      runs.push(state);
+      opened!({
+        get hasBegun() {
+          return state.hasBegun;
+        },
+        whenHeldOpen: (listener) => void (state.holdOpen = listener),
+        cancel: () => void (state.isCancelled = true),
+      });
+    });
+  const send = (attempt: number) => {
+    const stop = new AbortController();
+    const incoming = {
+      ...{ timeout: 1_000, signal: stop.signal, isAsk: true, isCutOff: false, isAccepted: false },
+      accepted: () => void (incoming.isAccepted = true),
+    };
+    const call = { from: "web", n: 1, attempt };
+    const request = {
+      type: "deliver",
+      stream: "till/a",
+      message: { type: "add" },
+      call,
+      ...isTell && { isTell },
+    } as const;
+    const abort = (isCutOff: boolean) => {
+      incoming.isCutOff = isCutOff;
+      stop.abort();
+    };
+    return { incoming, abort, response: taken.answer(request, incoming, run) };
+  };
+  return { runs, send };
+}
+
+const FAILURE = {
+  kind: "error",
+  name: "MailboxFullError",
+  text: "Full",
+  code: null,
+  outcome: "not-delivered",
+} as const;
+
+test("a call outlasts its connection only if its handler has begun, and never its sender's cancel", () => {
+  const isCancelled = (hasBegun: boolean, isCutOff: boolean) => {
+    const { runs, send } = attemptsOf();
+    const { abort } = send(0);
+    runs[0]!.hasBegun = hasBegun;
+    abort(isCutOff);
+    return runs[0]!.isCancelled;
+  };
+  const seen = {
+    lost: isCancelled(true, true),
+    waiting: isCancelled(false, true),
+    cancelled: isCancelled(true, false),
+  };
+  assertEquals(seen, { lost: false, waiting: true, cancelled: true });
+});
+
+test("a resend that takes a call over returns its credit, and keeps a late reply wanted", () => {
+  const { runs, send } = attemptsOf();
+  send(0).abort(true);
+  const { isAccepted } = send(1).incoming;
+  runs[0]!.holdOpen();
+  assertEquals({ isAccepted, isCancelled: runs[0]!.isCancelled }, { isAccepted: true, isCancelled: false });
+});
+
+test("a resend that meets a cancelled call is handled once that has ended", async () => {
+  const { runs, send } = attemptsOf();
+  const { abort } = send(0);
+  runs[0]!.hasBegun = false;
+  abort(true);
+  const { response } = send(1);
+  runs[0]!.end(FAILURE);
+  await new ManualClock().advance(0);
+  runs[1]!.end({ kind: "reply", value: 7 });
+  assertEquals(await response, { kind: "reply", value: 7 });
+});
+
+test("a resend is handled if the first attempt has not reached its actor", async () => {
+  for (const [isTell, response] of [[false, FAILURE], [true, { kind: "reply", value: "timeout" }]] as const) {
+    const { runs, send } = attemptsOf(isTell);
+    const first = send(0);
+    runs[0]!.hasBegun = false;
+    runs[0]!.end(response);
+    await first.response;
+    send(1);
+    assertEquals(runs.length, 2);
+  }
 });

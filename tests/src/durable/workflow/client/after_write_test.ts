@@ -2,7 +2,7 @@
 
 import { assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
 import { HandlerAbandonedError, MailboxClosedError, MessageError } from "../../../../../mod.ts";
-import { MemoryStore, NotStoredError } from "../../../../../src/durable/mod.ts";
+import { MemoryStore, NotStoredError, OwnerLostError } from "../../../../../src/durable/mod.ts";
 import { workflowRef } from "../../../../../src/durable/workflow/client/ref.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { test } from "../../../../support/pure.ts";
@@ -66,7 +66,19 @@ test("ask() gets its reply although the first read of that reply fails", async (
   }, world);
 });
 
-test("fork() fails as not-delivered only if the fork has not started, whichever commit is refused", async () => {
+test("ask() fails with the store's error if its reply stays unreadable", async () => {
+  const world = newWorld();
+  await live(adding, async (job, clock) => {
+    await job.start(1);
+    const outcome = job.ask({ type: "add", n: 900 }).catch(String);
+    await clock.advance(100);
+    world.store.failsRead = (method) => method === "answered";
+    await clock.advance(120_000);
+    assertEquals(await Promise.race([outcome, "still open"]), "Error: The read has failed");
+  }, world);
+});
+
+test("fork() fails as not-delivered only if it has stored nothing, whichever commit is refused", async () => {
   const results = new Set<string>();
   for (let refused = 1; refused <= 6; refused++) {
     const world = newWorld();
@@ -78,10 +90,19 @@ test("fork() fails as not-delivered only if the fork has not started, whichever 
       const outcome = await outcomeOf(job.fork("b"), clock);
       world.store.fault = () => undefined;
       await clock.advance(60_000);
-      results.add(`${outcome}, ${(await at(entities, "b").status()).kind}`);
+      const { forks = [] } = (await job.history())!;
+      results.add(`${outcome}, ${forks.length} listed, ${(await at(entities, "b").status()).kind}`);
     }, world);
   }
-  assertEquals(results, new Set(["not-delivered, none", "unknown, done", "succeeded, done"]));
+  assertEquals(
+    results,
+    new Set([
+      "not-delivered, 0 listed, none",
+      "unknown, 1 listed, none",
+      "unknown, 1 listed, done",
+      "succeeded, 1 listed, done",
+    ]),
+  );
 });
 
 test("delete() fails as not-delivered only if the workflow is left, whichever read fails", async () => {
@@ -101,7 +122,12 @@ test("delete() fails as not-delivered only if the workflow is left, whichever re
 
 test("cancel() fails as unknown if a node of format 1 has stored it, and its outcome cannot be read", async () => {
   const closed = new MailboxClosedError("The entities are closed", { target: "/job/a", messageType: "look" });
+  const lost = new OwnerLostError("The node was lost", closed);
+  let failure: Error = closed;
   const send = (_: string, { type }: { type: string }) =>
-    type === "cancel" ? Promise.resolve() : Promise.reject(closed);
+    type === "cancel" ? Promise.resolve() : Promise.reject(failure);
   await assertRejects(() => workflowRef({ send } as never, "job", "a", undefined).cancel(), HandlerAbandonedError);
+  // An error with another outcome keeps its class.
+  failure = lost;
+  await assertRejects(() => workflowRef({ send } as never, "job", "a", undefined).cancel(), OwnerLostError);
 });
