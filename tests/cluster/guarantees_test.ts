@@ -103,7 +103,7 @@ Deno.test("A name resolves to the same actor on every node, and the loser of a c
   }
 });
 
-Deno.test("A node that leaves is never mistaken for one that has failed.", async () => {
+Deno.test("A node that leaves is reported as having left by each node that gets its announcement.", async () => {
   await among(startCluster(3), async ([one, two, three]) => {
     await three!.ask({ kind: "leave" });
     for (const node of [one!, two!]) {

@@ -146,6 +146,10 @@ const BETWEEN_PROCESSES: Row[] = [
     elsewhere: { "tests/sim/exclusive/lives.ts": "No key has two actors, unless the node of either has been away" },
   },
   {
+    says: "never leave a host's keys out",
+    elsewhere: { "tests/sim/exclusive/searches.ts": "a key that runs throughout a call is found" },
+  },
+  {
     says: "agree on the members and names",
     laws: ["members: members agree", "members: names agree", "members: gossip stays small"],
   },

@@ -50,7 +50,9 @@ export function judgeDown(fleet: Fleet, history: MembersHistory, observer: Run, 
     .some((trouble) => trouble.kind === "forget" || isLongPause(trouble, observer.host));
   if (mayHaveMissed) return history.excuse("an observer misses a leave");
   const areBothStarting = observer.state === "starting" && fleet.runOf(host)?.state === "starting";
-  if (areBothStarting) return history.excuse("a joining node sees two identities of a restarted one");
+  // The manual's remedy is to look the member up before acting on the event.
+  const isUpAgain = observer.node.members.some(({ id, status }) => id === host && status === "up");
+  if (areBothStarting && isUpAgain) return history.excuse("a joining node sees two identities of a restarted one");
   history.violate("a leaver has not failed", text, ...about);
 }
 
