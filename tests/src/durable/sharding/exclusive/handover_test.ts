@@ -52,6 +52,18 @@ for (const offsetMs of [0, 250, 500, 750]) {
   });
 }
 
+testWithStore("states outlast an outage in which the store's replies are lost", async (fleet) => {
+  const one = await fleet.start("one", HANDOVER);
+  await fleet.start("two", HANDOVER);
+  await fleet.sim.advance(7_000);
+  await fleet.add(one, "x");
+  const outage = fleet.sim.partition(["store"], ["one", "two"], { isOneWay: true });
+  await fleet.sim.advance(15_000);
+  outage.heal();
+  await fleet.sim.advance(12_000);
+  await assertAllKept(fleet, one);
+});
+
 /** Starts the host "new", which opens all shards before it finds the node "old". */
 async function startAlone(fleet: Fleet): Promise<Member> {
   const partition = fleet.sim.partition(["old"], ["new"]);
