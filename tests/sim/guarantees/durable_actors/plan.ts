@@ -142,12 +142,14 @@ function drawRequest(dice: Dice, id: string, place: Place, { setup, hasLargeMess
 function drawChange(dice: Dice, id: string, place: Place, { isPatient }: ReplicasSetup): Change {
   const receiver = dice.pick(PLACES);
   const drawTell = () => ({ ...receiver, isAsync: dice.chance(0.2), isFlaky: dice.chance(0.05) });
+  // A deletion must often find a timer.
+  const timerShare = place.key === DELETED_KEY ? 0.5 : 0.15;
   // The longest timer is due when its shard has long been dormant.
   const ms = dice.chance(0.85) ? dice.pick([0, 20, 1_000, 8_000, isPatient ? 70_000 : 300]) : null;
   return {
     fate: dice.mostly("ok", 0.45, ["reject", "throw", "reject if odd", "throw if odd"]),
     tells: dice.times(dice.pick([0, 0, 0, 1, 3]), drawTell),
-    ...dice.chance(0.15) && { timer: { name: dice.pick([id, "shared"]), ms, isAsync: dice.chance(0.3) } },
+    ...dice.chance(timerShare) && { timer: { name: dice.pick([id, "shared"]), ms, isAsync: dice.chance(0.3) } },
     ...dice.chance(0.04) && { start: dice.pick(["by key", "with reply"]) },
     ...dice.chance(0.05) && { tellsMemory: true },
     ...place.key === DELETED_KEY && dice.chance(0.25) && { deletes: true },

@@ -22,7 +22,11 @@ export const pages: Checker<ReplicasSetup, Step> = {
   name: "pages",
   laws: { ...REPLICAS_LAWS, ...LAWS },
   excuses: EXCUSES,
-  seeds: { gate: 3, slow: 200 },
+  seeds: {
+    gate: 2,
+    slow: 200,
+    found: { 23: "One failed read of the store made a page's ask fail, although it was handled." },
+  },
   draw,
   play,
   simplify,

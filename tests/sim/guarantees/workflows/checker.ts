@@ -25,7 +25,15 @@ export const workflows: Checker<Setup, Step> = {
   name: "workflows",
   laws: { ...REPLICAS_LAWS, ...LAWS },
   excuses: EXCUSES,
-  seeds: { gate: 2, slow: 200 },
+  seeds: {
+    gate: 1,
+    slow: 200,
+    found: {
+      6: "An ask failed as not delivered when its process closed, although its message was stored.",
+      82: "The message of a stalled step was handled again after another replica had completed the step.",
+      90: "One failed read of the store ended the wait of an ask.",
+    },
+  },
   draw,
   play,
   simplify,

@@ -3,8 +3,7 @@
  * @module
  */
 
-import { Rejection } from "@cinema/cinema";
-import { StoreError } from "@cinema/cinema/durable";
+import { MessageError, Rejection } from "@cinema/cinema";
 import { outcomeOf } from "../world/replicas.ts";
 import type { Run } from "../world/run.ts";
 import type { Call, NoteCall, Order } from "./plan.ts";
@@ -118,7 +117,8 @@ class Client {
     if (this.#isClosed) return;
     const text = `${what} of ${key}: ${error}`;
     if (replicas.setup.weather === "calm") history.violate("a shutdown fails nothing", text, key);
-    if (error instanceof StoreError) history.violate("a wait outlasts a failed read", text, key);
+    const isAboutDelivery = error instanceof MessageError && error.outcome !== "handled";
+    if (!isAboutDelivery) history.violate("a wait outlasts a failed read", text, key);
   }
 
   get #isClosed(): boolean {

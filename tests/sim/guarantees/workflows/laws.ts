@@ -6,7 +6,7 @@ export const LAWS = {
   "not-delivered changes nothing": "A start, send or ask that has failed as not delivered has stored nothing.",
   "a shutdown fails nothing": "While replicas only come and go gracefully, no call of a running replica fails.",
   "a wait ends": "Each ask and each wait for a result settles, unless its own process ends.",
-  "a wait outlasts a failed read": "No ask and no wait for a result fails with the store's own error.",
+  "a wait outlasts a failed read": "A wait fails only as not delivered or unknown, and never with the store's error.",
   "an end is final": "The result that a caller gets is the one that the workflow keeps.",
   "an accepted cancel undoes": "A workflow whose cancel has returned true is not done.",
   "nothing is undone without a reason": "Only a cancel, a timeout, a rejection or a parent undoes a workflow.",

@@ -5,7 +5,7 @@
 
 import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
 import type { Dice } from "../runner/dice.ts";
-import type { Fault } from "../world/faults.ts";
+import { drawFault, type Fault } from "../world/faults.ts";
 import { drawFaults, drawMoment, drawSetup, type Moment, type ReplicasSetup } from "../world/weather.ts";
 
 export interface Setup extends ReplicasSetup {
@@ -96,6 +96,10 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     busy: dice.pick(["allow", "wait"]),
   };
   const faults = drawFaults(dice, setup);
+  // A wait passes on to the next owner of its workflow, unless there is none. So all replicas must often close together.
+  if (setup.weather === "storm" && dice.chance(0.3)) {
+    faults.push(drawFault(dice, "leave all", drawMoment(dice, faults).at + 1_000, setup));
+  }
   const orders = dice.times(ORDERS, (index): Order => {
     const job = drawJob(dice, dice.pick(["g", "h"]), 0);
     return { kind: "order", ...drawMoment(dice, faults), key: `w${index}`, job, calls: drawCalls(dice, setup) };
@@ -138,10 +142,11 @@ function drawInterrupted(dice: Dice, fault: Fault, name: string): Order[] {
   if ((fault.kind === "pause" || fault.kind === "isolation") && fault.ms > LEASE_MS) {
     return dice.times(3, (index) => orderOf(index, [{ ...drawTask(dice, "a0", false), ms: 1_200, sends: 3 }]));
   }
-  if (fault.kind !== "leave" && fault.kind !== "failing reads") return [];
-  const actions: Action[] = [{ is: "sleep", name: "a0", ms: 1_500 }, { is: "receive", name: "a1", ms: 1_500 }];
+  if (fault.kind !== "leave" && fault.kind !== "leave all" && fault.kind !== "failing reads") return [];
+  const ms = fault.kind === "failing reads" ? 600 : 1_500;
+  const actions: Action[] = [{ is: "sleep", name: "a0", ms }, { is: "receive", name: "a1", ms: 1_500 }];
   const ask = { is: "ask", type: "m0", isKeyed: false, early: true, afterMs: 0 } as const;
-  return dice.times(2, (index) => orderOf(index, actions, { ...ask, from: dice.below(60) }));
+  return dice.times(3, (index) => orderOf(index, actions, { ...ask, from: dice.below(60) }));
 }
 
 function drawCalls(dice: Dice, { weather }: Setup): Call[] {
@@ -172,7 +177,14 @@ function drawJob(dice: Dice, group: string, depth: number): Job {
   // The time between its first and its last step shows that a job has a slot.
   if (kind === "queued" && dice.chance(0.7)) actions.unshift(drawTask(dice, "first", false));
   if (kind === "queued" && dice.chance(0.7)) actions.push(drawTask(dice, "last", false));
+  if (depth === 0 && dice.chance(0.2)) actions.push(...drawFailingEnd(dice));
   return { kind, start: 0, group, actions, repeats: dice.chance(0.1) ? 1 : 0 };
+}
+
+/** Two steps with undos, and a rejection, which undoes them and all before them. */
+function drawFailingEnd(dice: Dice): Task[] {
+  const undoable = ["book", "charge"].map((name) => ({ ...drawTask(dice, name, false), hasUndo: true }));
+  return [...undoable, { ...drawTask(dice, "ship", false), isRejected: true, failures: 0, sends: 0 }];
 }
 
 function drawAction(dice: Dice, name: string, group: string, depth: number): Action {

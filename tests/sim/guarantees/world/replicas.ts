@@ -154,7 +154,9 @@ export class Replicas {
     const text = JSON.stringify(event, (_, value) => value instanceof Error ? `${value}` : value);
     this.history.note("key" in event ? `${event.key}` : run.name, `${run.name} reports ${text}`);
     this.history.count(`event ${event.kind}`);
-    if (event.kind === "held") this.history.violate("nothing is held", `${event.key}: ${event.error}`, event.key);
+    if (event.kind === "held" || event.kind === "unreadable") {
+      this.history.violate("nothing is held", `${event.key}: ${event.error}`, event.key);
+    }
     if (event.kind === "shard-given-up" || event.kind === "shard-lost") {
       for (const start of this.#waitingForMove.splice(0)) start();
     }
