@@ -12,8 +12,8 @@ import { Seeded } from "../../support/seeded.ts";
 const LEVELS = ["planned", "kills", "partitions"] as const;
 
 /**
- * A known limit: a node that was apart keeps its shards open until their other owners have drained. This is how long
- * that takes at most after the nodes have met, with the slowest hooks and links of a history.
+ * A known limit: a node that was apart keeps its shards open until it has learned of their other owners. This is how
+ * long that takes at most after the nodes have met, with the slowest hooks and links of a history.
  */
 const MEETING_MS = 3_000;
 
@@ -23,7 +23,7 @@ export interface Incarnation {
   stage: "joining" | "up" | "closing" | "ended";
   /** Whether the node was declared down while it ran, or paused for longer than leases and stop timeouts last. */
   wasAway: boolean;
-  /** Whether the node has started apart from the cluster, as a single seed node does when it restarts without a store. */
+  /** Whether the node has started apart from the cluster, as a single seed node does in a restart without a store. */
   wasApart: boolean;
   endedAtMs?: number;
   /** Waits on the node's own clock, which a pause or a kill stops. */
