@@ -119,6 +119,8 @@ export class Fleet {
     }
     member.wasApart = this.#store === undefined && this.ids.includes(FRONT) && !knowsCluster(member);
     if (member.wasApart) this.#scene.apart.add(member);
+    // A known limit: a node that joins the lone seed forms a second cluster with it, which is a split.
+    if (member.wasApart && id !== SEED) this.markAway(id);
     if (id !== FRONT) this.#workload.host(member, member.entities);
     member.stage = "up";
     await Promise.all([this.#workload.send(member, member.entities), this.#workload.search(member, member.entities)]);

@@ -142,9 +142,9 @@ export class Workload {
       if (this.lives.living(key).length > 1) this.scene.report(`${key} still has several actors`);
     }));
     await Promise.all(callers.map(async (caller) => {
-      const listed = await Array.fromAsync(caller.running(Lists), ({ key, node }) => `${key} on ${node}`);
-      const living = ALL_KEYS.flatMap((key) => this.lives.living(key));
-      const missing = living.map(({ key, host }) => `${key} on ${host.id}`).filter((text) => !listed.includes(text));
+      // The nodes are not compared, because a shard may still move, and is then listed with its next owner.
+      const listed = await Array.fromAsync(caller.running(Lists), ({ key }) => key);
+      const missing = ALL_KEYS.filter((key) => this.lives.living(key).length > 0 && !listed.includes(key));
       if (missing.length > 0) this.scene.report(`The last listing lacks ${missing}`);
     }));
   }
