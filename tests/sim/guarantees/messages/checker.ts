@@ -13,7 +13,11 @@ export const messages: Checker<Setup, Step> = {
   name: "messages",
   laws: { ...LAWS, ...FLEET_LAWS },
   excuses: EXCUSES,
-  seeds: { gate: 4, slow: 300 },
+  seeds: {
+    gate: 4,
+    slow: 300,
+    found: { 1: "A tell by key that had waited for room was handled, and also a dead letter" },
+  },
   draw,
   simplify,
   async play({ seed, setup, steps }, history) {
