@@ -12,7 +12,7 @@ export const members: Checker<FleetSetup, Step> = {
   name: "members",
   laws: { ...LAWS, ...FLEET_LAWS },
   excuses: EXCUSES,
-  seeds: { gate: 5, slow: 500 },
+  seeds: { gate: 5, slow: 500, found: { 2254: "A busy node is declared down when a firewall drops its connections" } },
   draw,
   play: (plan, history) => new Scene(plan, history).play(),
 };
@@ -31,7 +31,6 @@ class Scene implements Workload {
   readonly #history: MembersHistory;
   readonly #fleet: Fleet;
   readonly #names: Names;
-  #busyUntil = -Infinity;
 
   constructor({ seed, setup, steps }: Plan<FleetSetup, Step>, history: MembersHistory) {
     this.#steps = steps;
@@ -64,7 +63,7 @@ class Scene implements Workload {
 
   look(): void {
     judgeTraffic(this.#fleet, this.#history);
-    judgeDetection(this.#fleet, this.#history, this.#busyUntil);
+    judgeDetection(this.#fleet, this.#history);
   }
 
   #startBacklog(run: Run, backlog: Backlog): void {
@@ -75,7 +74,9 @@ class Scene implements Workload {
     const cruncher = run.system.spawn(() => new Cruncher());
     const compute = () => sim.compute(run.host, ms);
     for (let left = count; left > 0; left--) cruncher.trySend({ type: "run", compute });
-    this.#busyUntil = Math.max(this.#busyUntil, sim.now) + count * ms;
-    this.#fleet.at(sim.now + count * ms, () => "The agenda lasts until the backlog is gone");
+    // An earlier backlog of the host delays this one.
+    const earlier = this.#fleet.troublesIn(sim.now, sim.now, [run.host]).filter(({ kind }) => kind === "block");
+    const waitMs = Math.max(0, ...earlier.map(({ to }) => to - sim.now));
+    this.#fleet.trouble("block", [run.host], waitMs + count * ms);
   }
 }

@@ -19,6 +19,7 @@ export const LAWS = {
 export const EXCUSES = {
   "an observer misses a leave": "misses the announcement",
   "a joining node sees two identities of a restarted one": "joins while the leaver restarts",
+  "a busy node replaces dropped connections too slowly": "remote_actors_and_clusters.md#busy-nodes",
 } as const;
 
 export type MembersHistory = History<keyof typeof LAWS, keyof typeof EXCUSES>;
@@ -42,6 +43,10 @@ export function judgeDown(fleet: Fleet, history: MembersHistory, observer: Run, 
   const wasUnreachable = fleet.troublesIn(now - AFTERMATH_MS, now)
     .some((trouble) => trouble.kind === "partition" || isLongPause(trouble, host));
   if (wasUnreachable || runs.some(({ state }) => state === "killed")) return;
+  const recent = fleet.troublesIn(now - AFTERMATH_MS, now, [host]);
+  if (recent.some(({ kind }) => kind === "forget") && recent.some(({ kind }) => kind === "block")) {
+    return history.excuse("a busy node replaces dropped connections too slowly");
+  }
   const text = `${observer.name} has declared ${host} down`;
   const about = [host, ...runs.map(({ name }) => name)];
   const leaver = runs.findLast(({ leavesAt }) => leavesAt <= now && leavesAt > now - AFTERMATH_MS);
@@ -56,10 +61,10 @@ export function judgeDown(fleet: Fleet, history: MembersHistory, observer: Run, 
   history.violate("a leaver has not failed", text, ...about);
 }
 
-/** Judges the lists of members now. `busyUntil` is when the last backlog ends, which slows the detection down. */
-export function judgeDetection(fleet: Fleet, history: MembersHistory, busyUntil: number): void {
+/** Judges the lists of members now, unless a fault or a backlog may still slow the detection down. */
+export function judgeDetection(fleet: Fleet, history: MembersHistory): void {
   const { now } = fleet.sim;
-  if (fleet.troublesIn(now - DETECTION_MS, now).length > 0 || busyUntil > now - DETECTION_MS) return;
+  if (fleet.troublesIn(now - DETECTION_MS, now).length > 0) return;
   const dead = fleet.runs.filter(({ state, host }) => state === "killed" && fleet.runOf(host) === undefined);
   for (const { name, node } of fleet.living) {
     for (const { id, status } of node.members) {
