@@ -117,7 +117,10 @@ export class Fleet {
       this.#scene.note(`${id} cannot join: ${error}`);
       return this.end(member);
     }
-    member.wasApart = this.#store === undefined && this.ids.includes(FRONT) && !knowsCluster(member);
+    const isApart = this.ids.includes(FRONT) && !knowsCluster(member);
+    // A known limit: a lone seed can claim a moving shard in the store, which costs its states as a kill would.
+    if (isApart && this.#store !== undefined) this.#workload.lives.recordKill();
+    member.wasApart = isApart && this.#store === undefined;
     if (member.wasApart) this.#scene.apart.add(member);
     // A known limit: a node that joins the lone seed forms a second cluster with it, which is a split.
     if (member.wasApart && id !== SEED) this.markAway(id);
