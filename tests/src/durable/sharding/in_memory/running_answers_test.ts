@@ -25,3 +25,33 @@ test("a host repeats no keys if other hosts have answered some pages for its sha
   assertEquals(await firstKeyAfter("150"), "151");
   answers.close();
 });
+
+/** The host "one", to which shard 0 is assigned, and shard 1 is not. Both are open if `keys` is given. */
+function hostWith({ keys, exclusive = false }: { keys?: string[]; exclusive?: boolean }): RunningAnswers {
+  const shard = keys && { actors: { heldIds: () => keys.map((key) => `list/${key}`) } };
+  const own = { has: () => shard !== undefined, get: () => shard };
+  return new RunningAnswers({
+    clock: new ManualClock(),
+    peers: { self: "one" } as never,
+    hasStore: false,
+    shards: 256,
+    hosted: new Map([["list", new InMemoryKind("list", () => ({}) as never, { exclusive })]]),
+    kind: () => ({ own, assignedNodes: ["one", "two"] }) as never,
+    claimObstacle: () => undefined,
+  });
+}
+
+const EVERY_KEY = { listing: "one", prefix: "", after: undefined, limit: 1_000 };
+
+test("a host vouches for an unopened shard only if it is assigned there, and cannot inherit keys", async () => {
+  const vouchedFor = async (exclusive: boolean) =>
+    (await hostWith({ exclusive }).answer({ kind: "list", shards: [0, 1], wanted: EVERY_KEY })).shards;
+  assertEquals({ plain: await vouchedFor(false), exclusive: await vouchedFor(true) }, { plain: [0], exclusive: [] });
+});
+
+test("a host's answer has only its shards' share of a page", async () => {
+  const answers = hostWith({ keys: Array.from({ length: 100 }, (_, n) => `${100 + n}`) });
+  const { keys, isCut } = await answers.answer({ kind: "list", shards: [0], wanted: EVERY_KEY });
+  answers.close();
+  assertEquals({ count: keys.length, isCut }, { count: 16, isCut: true });
+});
