@@ -1,6 +1,7 @@
 /**
  * The actors under test. Each keeps a log of what it has handled: in its state, as events, or in a collection. The
- * final log gives the order of its changes. Each run of a handler takes a nonce, so a reply shows which run it came from.
+ * final log gives the order of its changes. Each run of a handler takes a nonce, so a reply shows which run it came
+ * from.
  * @module
  */
 

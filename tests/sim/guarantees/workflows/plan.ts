@@ -96,7 +96,7 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     busy: dice.pick(["allow", "wait"]),
   };
   const faults = drawFaults(dice, setup);
-  // A wait passes on to the next owner of its workflow, unless there is none. So all replicas must often close together.
+  // A wait passes on to its workflow's next owner, unless there is none. So all replicas must often close together.
   if (setup.weather === "storm" && dice.chance(0.3)) {
     faults.push(drawFault(dice, "leave all", drawMoment(dice, faults).at + 1_000, setup));
   }
