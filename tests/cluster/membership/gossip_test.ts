@@ -1,6 +1,7 @@
-import { assert, assertEquals, assertGreater } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
 import { PRESETS } from "../../../cluster/membership/config.ts";
 import { type Addressee, Gossip } from "../../../cluster/membership/gossip.ts";
+import { bytesOf } from "../../../cluster/membership/messages.ts";
 import { memberOf, Seen, updateOf } from "../../support/members.ts";
 import { test } from "../../support/pure.ts";
 
@@ -129,4 +130,15 @@ test("Gossip reaches every member within 100 rounds", () => {
   assertEquals(reached.size, 8);
   assertGreater(sent.length, 200);
   assert(sent.every((text) => text[0] !== "a"));
+});
+
+test("Gossip.updatesFor counts the report that the recipient was down towards the size of a packet", () => {
+  const { view, gossip } = make(["b"]);
+  view.apply(updateOf("b", { status: "down" }));
+  view.apply(updateOf("b", { incarnation: 1 }));
+  for (let n = 0; n < 200; n++) view.apply(updateOf(`node-${n}`));
+  const updates = gossip.updatesFor(view.list.get("b")!, undefined);
+  assertEquals([updates[0]!.id, updates[0]!.status], ["b", "down"]);
+  assertGreater(updates.length, 1);
+  assertLessOrEqual(updates.reduce((sum, update) => sum + bytesOf(update), 0), PRESETS.lan.packetBytesMax);
 });

@@ -97,6 +97,14 @@ test("without a store, all nodes warn after one was isolated, because it may hav
   assertNotMatch(text, /store/);
 });
 
+test("with entities both with and without a store, all nodes warn after one was isolated", async () => {
+  const store = new MemoryStore();
+  const both: Program = (process, node) => Promise.all([entitiesOn(store)(process, node), entitiesOn()(process, node)]);
+  const { nodes, text } = await isolateFirst(await cluster(3, both), 3, 30_000);
+  assertEquals(nodes, hosts(1, 3));
+  assertMatch(text, /changes made elsewhere are undone/);
+});
+
 for (const size of [3, 4]) {
   test(`with a store, only the isolated one of ${size} nodes warns`, async () => {
     const { nodes, text } = await isolateFirst(await cluster(size, entitiesOn(new MemoryStore())), size, 30_000);
