@@ -101,3 +101,17 @@ test("a waiting tell that is resent to the key's next owner is no dead letter", 
   await sim.advance(5_000);
   assertEquals(fates, { printed: PAGES, closed: [] });
 });
+
+test("a tell to an actor that has ended as soon as it is spawned is one dead letter", async () => {
+  const fates: Fates = { printed: [], closed: [] };
+  await using system = new VirtualSystem();
+  await using entities = await Entities.open(system);
+  entities.hostInMemory(Printers, () => {
+    system.shutdown();
+    return new Printer(fates, () => {});
+  });
+  follow(system, fates);
+  const printer = tell(entities.at(Printers, "hall"));
+  await Promise.all([Promise.allSettled([printer.print({ page: 0 })]), system.clock.advance(1_000)]);
+  assertEquals(fates, { printed: [], closed: [0] });
+});

@@ -1,6 +1,6 @@
 // Pins the wire of exclusive kinds, with a member whose service is written out here. In virtual time.
 
-import { assertEquals, assertGreater, assertLess } from "@std/assert";
+import { assertEquals, assertGreater, assertLess, assertStringIncludes } from "@std/assert";
 import { ClusterNode, engineOf } from "../../../../../cluster/node/cluster_node.ts";
 import { ActorSystem, type Message } from "../../../../../mod.ts";
 import { type Codec, protocol } from "../../../../../remote/mod.ts";
@@ -20,9 +20,9 @@ const NOTHING = { claimed: [], closed: [], unused: [], isOffered: true };
 
 /** Starts the node "peer", whose own service is replaced by one that replies with `reply`. */
 async function startPeer(fleet: Fleet, reply: (question: Json) => Json) {
-  const { node } = await fleet.start("peer");
+  const member = await fleet.start("peer");
   const received: Asked[] = [];
-  const { services } = engineOf(node);
+  const { services } = engineOf(member.node);
   (services.find("\u2063@handover#0") as Json).close();
   const service = services.open<Asked>({
     name: "handover",
@@ -36,7 +36,7 @@ async function startPeer(fleet: Fleet, reply: (question: Json) => Json) {
   const topic = fleet.store === undefined ? "memory/list" : "store/list";
   const ask = (question: Json): Promise<Json> =>
     fleet.sim.run(service.ask("host", { type: "handover", topic, question }, { key: topic }));
-  return { received, ask, service };
+  return { received, ask, service, member };
 }
 
 testWithStore("a host asks an earlier term for its holdings, keys and ends, and sends a receipt", async (fleet) => {
@@ -198,4 +198,38 @@ testWithStore("a host does not ask again for states that take minutes to arrive"
   await fleet.start("host", { ...HANDOVER, always: ["a"] });
   await fleet.sim.advance(120_000);
   assertEquals(received.map(({ question }) => question.about), ["holdings", "keys", "ends"]);
+}, 1);
+
+testWithStore("a host that has opened a shard alone does not reopen it for offered states", async (fleet) => {
+  const { ask } = await startPeer(fleet, () => ({ living: [] }));
+  await fleet.start("host", HANDOVER);
+  const offer = { about: "states", term: { node: "peer", id: "earlier", index: 0 }, hasHeir: false };
+  // The first offer opens the shard, in which no key runs.
+  assertEquals((await ask(offer)).answer, true);
+  await fleet.sim.advance(1_000);
+  assertEquals((await ask(offer)).answer, false);
+}, 1);
+
+testWithoutStore("a host that was alone asks until all members have answered, and then inherits", async (fleet) => {
+  let reply: Json = { living: [] };
+  const { received } = await startPeer(fleet, ({ about }) => about === "holdings" ? reply : { living: [] });
+  await fleet.start("host", HANDOVER);
+  await fleet.sim.advance(100);
+  reply = { living: ["ghost"] };
+  await fleet.start("other", {});
+  await fleet.sim.advance(1_000);
+  const closed = Array.from({ length: 256 }, (_, index) => ({ node: "peer", id: `${index}`, index }));
+  reply = { living: [], answer: { ...NOTHING, closed } };
+  await fleet.sim.advance(500);
+  assertGreater(received.filter(({ question }) => question.about === "keys").length, 0);
+});
+
+testWithStore("the log blames no seed if the next owner refuses the states", async (fleet) => {
+  const host = await fleet.start("host", HANDOVER);
+  await fleet.add(host, "x", ["a"]);
+  const { member } = await startPeer(fleet, ({ about }) => ({ living: [], answer: about !== "states" && NOTHING }));
+  fleet.host(member, {});
+  await fleet.sim.advance(1_000);
+  await fleet.sim.run(host.entities.close());
+  assertStringIncludes(fleet.logged("state-lost"), "on the node peer, as after a long pause or a partition");
 }, 1);

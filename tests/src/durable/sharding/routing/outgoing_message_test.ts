@@ -10,8 +10,11 @@ import {
   SupervisorStrategy,
 } from "../../../../../mod.ts";
 import { Entities, entity } from "../../../../../src/durable/mod.ts";
+import { OwnerLostError } from "../../../../../src/durable/common/errors.ts";
 import { TRIED_KEPT_MS } from "../../../../../src/durable/common/limits.ts";
 import { PENDING_TRY_SENDS_MAX } from "../../../../../src/durable/sharding/limits.ts";
+import { OutgoingMessage } from "../../../../../src/durable/sharding/routing/outgoing_message.ts";
+import { Undelivered } from "../../../../../src/durable/sharding/routing/shard_task.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { VirtualSystem } from "../../../../support/virtual.ts";
@@ -208,4 +211,20 @@ Deno.test("the trouble of the store is added to an ask's own timeout, and not to
   assertEquals({ message: inner.message, cause: inner.cause }, { message, cause: undefined });
   const own = assertRejects(() => log.send(note(1), { timeout: 500 }), AskTimeoutError, "The store is congested");
   await Promise.all([own, system.clock.advance(1_000)]);
+});
+
+Deno.test("a call with an idempotency key keeps its number, and counts an attempt for each lost owner", async () => {
+  const lost = new OwnerLostError("The connection was lost", { target: "/log/ada", messageType: "note" });
+  const results = [new Undelivered(lost), new Undelivered(undefined), new Undelivered(lost), "done"];
+  const calls: unknown[] = [];
+  const remoteAsks = {
+    nextCall: () => ({ from: "web", n: calls.length + 1, attempt: 0 }),
+    run: (_host: unknown, _task: unknown, { request }: { request: { call: unknown } }) => {
+      return results[calls.push(request.call) - 1];
+    },
+  };
+  const request = { type: "deliver", stream: "log/ada", message: note(0), origin: { kind: "key", key: "one" } };
+  const message = new OutgoingMessage({ request } as never, { clock: new ManualClock(), remoteAsks } as never, {});
+  while (!message.isOver) await message.deliver("a", undefined);
+  assertEquals(calls, [0, 1, 1, 2].map((attempt) => ({ from: "web", n: 1, attempt })));
 });

@@ -10,6 +10,7 @@ import { TakenCalls } from "../../../../../src/durable/sharding/routing/taken_ca
 import { ignore } from "../../../../../src/internal/waiting/ignore.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { test } from "../../../../support/pure.ts";
+import { recordLog } from "../../../../support/recorded_log.ts";
 import { range, senderAndHost } from "./sender_and_host.ts";
 
 class Till extends MethodActor {
@@ -30,6 +31,11 @@ class Till extends MethodActor {
   async list({ ms }: { ms: number }, ctx: ContextOf<Till>): Promise<ReadableStream<number>> {
     await this.add({ ms }, ctx);
     return replyStream(ctx, () => [1, 2, 3]);
+  }
+
+  async openJournal(_: object, ctx: ContextOf<Till>): Promise<ReadableStream<number>> {
+    await ctx.sleep(200);
+    return ReadableStream.from([1, 2, 3]);
   }
 
   poll(): LateReply<number> {
@@ -306,4 +312,17 @@ test("a resend is handled if the first attempt has not reached its actor", async
     send(1);
     assertEquals(runs.length, 2);
   }
+});
+
+test("a plain stream in a reply is logged only if the sender of its call has gone", async () => {
+  using log = recordLog();
+  const { sim, keyed } = await connected();
+  await sim.run(ask(keyed).openJournal().then((stream) => Array.fromAsync(stream)));
+  const warned = () => log.records.filter(({ code }) => code === "late-stream").map(({ subject }) => subject);
+  assertEquals(warned(), []);
+  ask(keyed).openJournal({}, { timeout: Infinity }).catch(ignore("Only the log is observed"));
+  await sim.advance(50);
+  sim.crash("sender");
+  await sim.advance(500);
+  assertEquals(warned(), ["openJournal"]);
 });
