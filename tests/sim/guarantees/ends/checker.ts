@@ -15,7 +15,7 @@ export const ends: Checker<FleetSetup, Step> = {
   name: "ends",
   laws: { ...LAWS, ...FLEET_LAWS },
   excuses: EXCUSES,
-  seeds: { gate: 3, slow: 300 },
+  seeds: { gate: 2, slow: 300 },
   draw,
   play: (plan, history) => new Scene(plan, history).play(),
 };

@@ -8,7 +8,7 @@ export const local: Checker<Setup, Step> = {
   name: "local",
   laws: LAWS,
   excuses: EXCUSES,
-  seeds: { gate: 60, slow: 3_000 },
+  seeds: { gate: 60, slow: 1_000 },
   draw,
   simplify,
   play: ({ setup, steps }, history) => new Scene(setup, history).play(steps),

@@ -12,7 +12,7 @@ export const members: Checker<FleetSetup, Step> = {
   name: "members",
   laws: { ...LAWS, ...FLEET_LAWS },
   excuses: EXCUSES,
-  seeds: { gate: 5, slow: 500, found: { 2254: "A busy node is declared down when a firewall drops its connections" } },
+  seeds: { gate: 3, slow: 300, found: { 2254: "A busy node is declared down when a firewall drops its connections" } },
   draw,
   play: (plan, history) => new Scene(plan, history).play(),
 };

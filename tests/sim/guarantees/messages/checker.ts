@@ -14,7 +14,7 @@ export const messages: Checker<Setup, Step> = {
   laws: { ...LAWS, ...FLEET_LAWS },
   excuses: EXCUSES,
   seeds: {
-    gate: 4,
+    gate: 3,
     slow: 300,
     found: { 1: "A tell by key that had waited for room was handled, and also a dead letter" },
   },

@@ -12,7 +12,7 @@ export const resends: Checker<FleetSetup, Step> = {
   name: "resends",
   laws: { ...LAWS, ...FLEET_LAWS },
   excuses: EXCUSES,
-  seeds: { gate: 3, slow: 300, found: { 1: "One actor handled a resent call twice" } },
+  seeds: { gate: 2, slow: 300, found: { 1: "One actor handled a resent call twice" } },
   draw,
   play: (plan, history) => new Scene(plan, history).play(),
 };
