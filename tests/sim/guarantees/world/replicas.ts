@@ -4,6 +4,7 @@
  * @module
  */
 
+import process from "node:process";
 import { MessageError } from "@cinema/cinema";
 import type { DurableEvent, Entities } from "@cinema/cinema/durable";
 import type { Plan } from "../runner/checker.ts";
@@ -140,6 +141,7 @@ export class Replicas {
       verdict = await readAfter(PATIENT_MS);
     }
     verdict(this.history);
+    releaseProcesses();
   }
 
   #opened(entities: Entities, run: Run): void {
@@ -162,6 +164,14 @@ export class Replicas {
     }
     this.#service.reported?.(event);
   }
+}
+
+/**
+ * Calls the library's hook for the exit of the real process. Until then, the hook retains each simulated process that
+ * has logged and not shut down, and with it megabytes of its history.
+ */
+function releaseProcesses(): void {
+  for (const listener of process.listeners("exit")) listener(0);
 }
 
 function findsFault(verdict: Verdict): boolean {
