@@ -16,7 +16,10 @@ export const messages: Checker<Setup, Step> = {
   seeds: {
     gate: 3,
     slow: 300,
-    found: { 1: "A tell by key that had waited for room was handled, and also a dead letter" },
+    found: {
+      1: "A tell by key that had waited for room was handled, and also a dead letter",
+      9: "A receiver that ignores its count of bounces lets a message overtake one that it has sent back",
+    },
   },
   draw,
   simplify,
