@@ -69,7 +69,7 @@ function judgeActor(history: History, log: StoredLog, replicas: Replicas, client
   const listings = kind === "plain" && isLasting ? clients.listings.filter((listing) => listing.key === key) : [];
   calls.checkRealTime(history, sent, log, listings);
   calls.checkSendersOrder(history, sent, log, replicas);
-  effects.checkTimers(history, sent, log, replicas.setup);
+  effects.checkTimers(history, sent, log, replicas.skewMs);
   if (kind !== "events" || !isLasting) return;
   effects.checkFollowers(history, clients.followers, log);
   effects.checkProjection(history, clients.projected, log);

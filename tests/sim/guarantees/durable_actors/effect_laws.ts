@@ -4,7 +4,7 @@
  */
 
 import type { History } from "../runner/history.ts";
-import { type FleetSetup, STORE_EPOCH } from "../world/setup.ts";
+import { STORE_EPOCH } from "../world/setup.ts";
 import type { Clients, Sent } from "./clients.ts";
 import type { Excuse, Law } from "./laws.ts";
 import { type Change, nameOf } from "./plan.ts";
@@ -33,10 +33,11 @@ export function checkUnprompted(history: Judged, log: StoredLog, readAt: number)
   }
 }
 
-/** Replays the log against a model of the actor's timers. */
-export function checkTimers(history: Judged, sent: readonly Sent[], log: StoredLog, { clocks }: FleetSetup): void {
-  // A node measures the time since the store's last answer with its own clock.
-  const isPunctual = clocks !== "drifting";
+/**
+ * Replays the log against a model of the actor's timers. A tell fires those that its sender's node takes for due, so
+ * they can be early by `skewMs`.
+ */
+export function checkTimers(history: Judged, sent: readonly Sent[], log: StoredLog, skewMs: number): void {
   const requests = new Map(sent.map((request) => [request.id, request]));
   const pending = new Map<string, { readonly id: string; readonly dueAt: number }>();
   const slotOf = ({ timer }: Change) => `${timer!.isAsync} ${timer!.name}`;
@@ -46,7 +47,7 @@ export function checkTimers(history: Judged, sent: readonly Sent[], log: StoredL
     if (entryId !== id) {
       const timer = pending.get(slotOf(change));
       if (timer?.id !== id) history.violate("a timer fires once", `${entryId} was not pending`, id);
-      else if (isPunctual && now < timer.dueAt) {
+      else if (now < timer.dueAt - skewMs) {
         history.violate("no timer is early", `${entryId} is by ${timer.dueAt - now} ms`, id);
       }
       pending.delete(slotOf(change));

@@ -15,7 +15,7 @@ export const LAWS = {
   "effects go with their change": "Tells, starts and deletions take effect if and only if their change is stored.",
   "stored tells keep their order": "The tells of one actor to another are handled in the order of their changes.",
   "a timer fires once": "A stored timer fires once, unless it is cancelled, replaced or deleted with its actor.",
-  "no timer is early": "If all clocks run at the right speed, no timer's handler sees a time before the timer's own.",
+  "no timer is early": "No timer is earlier than the nodes' estimates of the store's time differ.",
   "a due timer comes first": "A timer is handled before each message that was sent after it was due.",
   "no caller is needed": "Timers and tells are handled although nobody calls their actors.",
   "a follower sees the stored events": "A follower gets each stored event once and in order, or a reset.",

@@ -4,11 +4,11 @@
  */
 
 import type { History } from "../runner/history.ts";
-import type { Excuse, Law } from "./laws.ts";
+import type { Law } from "./laws.ts";
 import { NOTE_TYPES, rejects, type Setup } from "./plan.ts";
 import { type Dossier, keyOf, type WorkflowRecord } from "./record.ts";
 
-type Judged = History<Law, Excuse>;
+type Judged = History<Law>;
 
 /** How a workflow has ended. */
 export type End = "done" | "undone";

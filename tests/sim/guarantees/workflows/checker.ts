@@ -14,9 +14,9 @@ import type { Run } from "../world/run.ts";
 import { CHAOS_TO_MS } from "../world/weather.ts";
 import { checkEnd, checkMessages, checkStart, type End } from "./call_laws.ts";
 import { placeOrder } from "./clients.ts";
-import { EXCUSES, LAWS } from "./laws.ts";
+import { LAWS } from "./laws.ts";
 import { draw, type Setup, simplify, type Step } from "./plan.ts";
-import { checkLimits, checkSchedule, TICK_SECONDS } from "./queue_laws.ts";
+import { checkLimits, checkSchedule, isPastFaults, TICK_SECONDS } from "./queue_laws.ts";
 import { WorkflowRecord } from "./record.ts";
 import { StepJudge } from "./step_laws.ts";
 import { hostWorkflows, KINDS, LEDGERS, Ledgers, Ticks, TIMES } from "./workflows.ts";
@@ -24,7 +24,7 @@ import { hostWorkflows, KINDS, LEDGERS, Ledgers, Ticks, TIMES } from "./workflow
 export const workflows: Checker<Setup, Step> = {
   name: "workflows",
   laws: { ...REPLICAS_LAWS, ...LAWS },
-  excuses: EXCUSES,
+  excuses: {},
   seeds: {
     gate: 1,
     slow: 200,
@@ -63,6 +63,7 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
       record.dossiers.get(event.key)?.reported.add(event.messageType);
     },
     async calmDown(edge) {
+      await awaitSchedule(edge, replicas);
       await edge.entities!.schedule(Ticks, "t").pause(PATIENT);
       await awaitBacklog(edge, replicas);
     },
@@ -74,6 +75,13 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
 async function listStatuses(entities: Entities): Promise<Map<string, string>> {
   const lists = await Promise.all(Object.values(KINDS).map((kind) => Array.fromAsync(entities.list(kind))));
   return new Map(lists.flat().map(({ key, status }) => [key, status]));
+}
+
+/** After failed commits, the schedule's timer can wait a minute for its retry. A pause would drop the missed times. */
+async function awaitSchedule(edge: Run, replicas: Replicas): Promise<void> {
+  const deadline = replicas.now + BACKLOG_MS_MAX;
+  const ledger = ask(edge.entities!.at(Ledgers, TIMES));
+  while (replicas.now < deadline && !isPastFaults(await ledger.ids({}, PATIENT))) await edge.sleep(4_000);
 }
 
 async function awaitBacklog(edge: Run, replicas: Replicas): Promise<void> {

@@ -31,10 +31,4 @@ export const LAWS = {
   "each scheduled time runs once": "A schedule starts one run for each of its times.",
 } as const;
 
-/** The cases that the laws let pass, each with the words of its exception in the guarantees. */
-export const EXCUSES = {
-  "a stalled replica starts a step late": "if its replica is blocked or",
-} as const;
-
 export type Law = keyof typeof LAWS;
-export type Excuse = keyof typeof EXCUSES;

@@ -6,11 +6,11 @@
 import type { History } from "../runner/history.ts";
 import { STORE_EPOCH } from "../world/setup.ts";
 import { CHAOS_TO_MS } from "../world/weather.ts";
-import type { Excuse, Law } from "./laws.ts";
+import type { Law } from "./laws.ts";
 import type { Setup } from "./plan.ts";
 import type { Dossier, WorkflowRecord } from "./record.ts";
 
-type Judged = History<Law, Excuse>;
+type Judged = History<Law>;
 
 export const TICK_SECONDS = 4;
 
@@ -56,10 +56,15 @@ function slotOf(dossier: Dossier, { dossiers }: WorkflowRecord): string {
   return holder.key;
 }
 
+/** Whether the schedule's workflow has run for a time after the last fault's start. */
+export function isPastFaults(ids: readonly string[]): boolean {
+  return ids.some((id) => Number(id) > STORE_EPOCH + CHAOS_TO_MS);
+}
+
 /** `ids` are the times for which the schedule's workflow has run. They must last until the faults have ended. */
 export function checkSchedule(history: Judged, ids: readonly string[]): void {
   const times = ids.map((id) => Number(id) - STORE_EPOCH).sort((a, b) => a - b);
   const isRegular = times.every((time, index) => time === times[0]! + index * TICK_SECONDS * 1_000);
-  if (isRegular && times.some((time) => time > CHAOS_TO_MS)) return;
+  if (isRegular && isPastFaults(ids)) return;
   history.violate("each scheduled time runs once", `It has run for ${times}`);
 }

@@ -10,7 +10,7 @@
 import type { History } from "../runner/history.ts";
 import type { Replicas } from "../world/replicas.ts";
 import type { Run } from "../world/run.ts";
-import type { Excuse, Law } from "./laws.ts";
+import type { Law } from "./laws.ts";
 import type { Job } from "./plan.ts";
 
 /** The name of a fact starts with the key of its workflow and a space. */
@@ -26,7 +26,6 @@ export interface Attempt {
   /** What an undo was given. */
   readonly result?: unknown;
   readonly idempotencyKey: string;
-  readonly startedAt: number;
   /** A tick, which is also the attempt's nonce. */
   readonly began: number;
   ended?: number;
@@ -80,7 +79,7 @@ export class Dossier {
 /** The record of one history. It reports the laws whose violation shows at once. */
 export class WorkflowRecord {
   readonly replicas: Replicas;
-  readonly history: History<Law, Excuse>;
+  readonly history: History<Law>;
   readonly dossiers: Map<string, Dossier> = new Map();
   readonly attempts: Attempt[] = [];
   /** The stored facts, each with the tick at which it became known. */

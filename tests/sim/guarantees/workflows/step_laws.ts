@@ -5,11 +5,11 @@
 
 import type { History } from "../runner/history.ts";
 import type { End } from "./call_laws.ts";
-import type { Excuse, Law } from "./laws.ts";
+import type { Law } from "./laws.ts";
 import { type Task, tasksOf } from "./plan.ts";
 import { type Attempt, type Dossier, keyOf, type WorkflowRecord } from "./record.ts";
 
-type Judged = History<Law, Excuse>;
+type Judged = History<Law>;
 
 /** Judges the attempts of a history by the ids that the ledgers have handled. */
 export class StepJudge {
@@ -34,8 +34,7 @@ export class StepJudge {
       if (keys.size > 1) this.#violate("a step has one key", id, `has had ${keys.size}`);
       const storedSince = isUndo ? Infinity : this.#record.facts.get(id)?.since ?? Infinity;
       for (const late of attempts.filter(({ began }) => began > storedSince)) {
-        if (this.#isStale(late)) this.#history.excuse("a stalled replica starts a step late");
-        else this.#violate("a stored step never runs again", id, `does on ${late.run.name}`);
+        this.#violate("a stored step never runs again", id, `does on ${late.run.name}`);
       }
       if (attempts.filter(({ hasSucceeded }) => hasSucceeded).length < 2) continue;
       this.#history.count("steps that succeed twice");
@@ -86,8 +85,7 @@ export class StepJudge {
       this.#violate("each step is undone", id, "is not");
     }
     for (const late of attempts.filter(({ began }) => began > (undos[0]?.began ?? Infinity))) {
-      if (this.#isStale(late)) this.#history.excuse("a stalled replica starts a step late");
-      else this.#violate("no step starts after its undo", id, `does on ${late.run.name}`);
+      this.#violate("no step starts after its undo", id, `does on ${late.run.name}`);
     }
   }
 
@@ -106,11 +104,6 @@ export class StepJudge {
 
   #undosOf(id: string): Attempt[] {
     return this.#record.attempts.filter((attempt) => attempt.id === id && attempt.isUndo);
-  }
-
-  /** Whether the replica of an attempt had just stalled, so that it may have lost the shard without knowing. */
-  #isStale({ run, startedAt }: Attempt): boolean {
-    return this.#record.replicas.hasStalled(startedAt - 1_000, startedAt, [run.host]);
   }
 
   #violate(law: Law, id: string, text: string): void {

@@ -146,8 +146,7 @@ class Interpreter {
     const { replicas, history, attempts } = this.#record;
     const { key } = this.#ctx;
     const run = this.#run;
-    const start = { startedAt: replicas.now, began: replicas.tick() };
-    const attempt: Attempt = { ...about, ...start, key, run, idempotencyKey: step.idempotencyKey };
+    const attempt: Attempt = { ...about, key, run, began: replicas.tick(), idempotencyKey: step.idempotencyKey };
     const name = `${about.isUndo ? "the undo of " : ""}${about.id} as ${attempt.began} on ${run.name}`;
     attempts.push(attempt);
     history.count(about.isUndo ? "attempts of undos" : "attempts of steps");

@@ -82,6 +82,12 @@ export class Replicas {
     return this.fleet.sim.now;
   }
 
+  /** How far the nodes' estimates of the store's time can differ. Each relies on an answer, and on the node's clock. */
+  get skewMs(): number {
+    const hasSlowStore = this.fleet.troubles.some(({ kind }) => kind === "slow store");
+    return this.setup.clocks === "drifting" || hasSlowStore ? Infinity : this.setup.store!.delayMs;
+  }
+
   /** A number that orders all that happens, also within one instant. */
   tick(): number {
     return ++this.#ticks;
@@ -115,9 +121,9 @@ export class Replicas {
     return result;
   }
 
-  /** Whether a node or a link has stalled between two times; with `hosts`, one of those. */
-  hasStalled(from: number, to: number, hosts?: readonly string[]): boolean {
-    return this.fleet.troublesIn(from, to, hosts).some((trouble) =>
+  /** Whether a node or a link has stalled between two times. */
+  hasStalled(from: number, to: number): boolean {
+    return this.fleet.troublesIn(from, to).some((trouble) =>
       STALLS.includes(trouble.kind) || (trouble.kind === "reset" && trouble.to - trouble.from > 1_000)
     );
   }
