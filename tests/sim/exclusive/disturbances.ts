@@ -122,6 +122,7 @@ export class Disturbances {
     const victim = this.#scene.random.pick(candidates);
     if (this.#fleet.hosts.length < 2) return;
     this.#workload.lives.recordKill();
+    victim.wasKilled = true;
     this.#fleet.end(victim, { isFast: this.#scene.chance(0.7) });
     if (this.#scene.chance(0.5)) await this.#fleet.start(victim.id);
   }

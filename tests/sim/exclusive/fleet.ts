@@ -22,6 +22,7 @@ export interface FleetNode extends Incarnation {
   readonly node: ClusterNode;
   system?: ActorSystem;
   entities?: Entities;
+  wasKilled?: true;
 }
 
 /** All nodes that a history has started. */
@@ -120,6 +121,9 @@ export class Fleet {
     const isApart = this.ids.includes(FRONT) && !knowsCluster(member);
     // A known limit: a lone seed can claim a moving shard in the store, which costs its states as a kill would.
     if (isApart && this.#store !== undefined) this.#workload.lives.recordKill();
+    // A known limit: after a kill, the others take the lone seed for its ended run, and claim its shards as well.
+    const followsKill = this.all.findLast((earlier) => earlier.id === id && earlier !== member)?.wasKilled;
+    if (isApart && this.#store !== undefined && followsKill) this.markAway(id);
     member.wasApart = isApart && this.#store === undefined;
     if (member.wasApart) this.#scene.apart.add(member);
     // A known limit: a node that joins the lone seed forms a second cluster with it, which is a split.
