@@ -247,8 +247,17 @@ function asServer(folder: string): Deno.CommandOptions {
   };
 }
 
-/** A port of the loopback interface that is free at the moment. */
+/**
+ * A port of the loopback interface that is free at the moment. It is below those that the system gives to connections,
+ * so that none of them takes it while its server restarts.
+ */
 export function freePort(): number {
-  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  return listener.addr.port;
+  for (;;) {
+    try {
+      using listener = Deno.listen({ hostname: "127.0.0.1", port: 22_000 + Math.floor(Math.random() * 10_000) });
+      return listener.addr.port;
+    } catch (error) {
+      if (!(error instanceof Deno.errors.AddrInUse)) throw error;
+    }
+  }
 }

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { freePort } from "../../../.tools/postgres/server.ts";
 import type { Host } from "../../hosts/network.ts";
 import { toLines } from "../../support/to_lines.ts";
 
@@ -69,17 +70,5 @@ export class ServiceNode implements AsyncDisposable {
     }
     this.#child = undefined;
     listening.reject(new Error(`${this.id} has ended before it took requests`));
-  }
-}
-
-/** A port below those that the system gives to connections, so that none takes it while the node is away. */
-function freePort(): number {
-  for (;;) {
-    try {
-      using listener = Deno.listen({ hostname: "127.0.0.1", port: 20_000 + Math.floor(Math.random() * 10_000) });
-      return listener.addr.port;
-    } catch (error) {
-      if (!(error instanceof Deno.errors.AddrInUse)) throw error;
-    }
   }
 }
