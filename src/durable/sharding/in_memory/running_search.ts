@@ -132,7 +132,7 @@ export class RunningSearch {
     for (const index of answer.shards) this.#missing.delete(index);
     const why = answer.why === undefined ? "" : ` (${answer.why})`;
     if (answer.shards.length === shards.length) this.#obstacles.delete(node);
-    else this.#obstacles.set(node, `the node ${node} has not opened a shard yet${why}`);
+    else this.#obstacles.set(node, `a shard is not open on the node ${node}${why}`);
   }
 
   /** Returns undefined if the node cannot be reached. */

@@ -116,7 +116,7 @@ testWithoutStore("a timeout does not call a node silent that has just answered",
   fleet.sim.setDelay([100, 100]);
   for (const timeout of [1_000, 1_100, 1_200, 1_300]) {
     const lookup = web.entities.locate(Lists, "a", { timeout });
-    await assertRejects(() => fleet.sim.run(lookup), AskTimeoutError, "the node one has not opened a shard yet");
+    await assertRejects(() => fleet.sim.run(lookup), AskTimeoutError, "a shard is not open on the node one");
   }
 });
 
