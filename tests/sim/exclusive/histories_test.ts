@@ -3,10 +3,13 @@ import { isLong } from "../../support/long.ts";
 import { test } from "../../support/pure.ts";
 import { playHistory } from "./history.ts";
 
-/** The first seven seeds cover `handover` at each level, with and without a store, and the other settings once. */
-const SEED_COUNT = isLong ? 126 : 7;
+/**
+ * The first seven seeds cover `handover` at each level, with and without a store, and the other settings once. The third
+ * has a single seed node, which excuses many of its keys, so the ninth repeats its settings with several.
+ */
+const SEEDS = isLong ? Array.from({ length: 126 }, (_, at) => at + 1) : [1, 2, 3, 4, 5, 6, 7, 9];
 
-for (let seed = 1; seed <= SEED_COUNT; seed++) {
+for (const seed of SEEDS) {
   test(`exclusive and handover keep their guarantees in the random history of seed ${seed}`, async () => {
     const { violations } = await playHistory(seed);
     assertEquals(violations, [], `${violations[0]}\nFor the trace, run: deno task soak exclusive 1 ${seed}`);
