@@ -4,8 +4,8 @@ import { test } from "../../support/pure.ts";
 import { playHistory } from "./history.ts";
 
 /**
- * The first seven seeds cover `handover` at each level, with and without a store, and the other settings once. The third
- * has a single seed node, which excuses many of its keys, so the ninth repeats its settings with several.
+ * The first seven seeds cover `handover` at each level, with and without a store, and the other settings once. Seed 3
+ * has a single seed node, which excuses many of its keys, so seed 9 repeats its settings with several seed nodes.
  */
 const SEEDS = isLong ? Array.from({ length: 126 }, (_, at) => at + 1) : [1, 2, 3, 4, 5, 6, 7, 9];
 
