@@ -52,8 +52,8 @@ export interface InMemoryOptions<in M extends AnyMessage, in A = unknown, out S 
   readonly always?: readonly string[];
   /**
    * Whether a key's next actor is created only once the previous one has ended, unless the node of either has been
-   * declared down. Messages wait in the next actor's mailbox, as during a slow `started`, so its own stop or failure
-   * drops those that are left. Set the option on all nodes that host the kind.
+   * declared down, or has started apart from the others. Messages wait in the next actor's mailbox, as during a slow
+   * `started`, so its own stop or failure drops those that are left. Set the option on all nodes that host the kind.
    *
    * @default {false}
    */
