@@ -212,3 +212,19 @@ Deno.test("a short timeout of a leaving node does not cut off answers that are s
   stage.gates.open("go");
   assertEquals(await asked, "go");
 });
+
+Deno.test("a client that is opened after the close is shared while it is used, and then closes by itself", async () => {
+  await using stage = new Stage();
+  await stage.serve("b");
+  await stage.connections.close(0);
+  for (let sent = 0; sent < 3; sent++) {
+    await stage.reach("b");
+    await stage.clock.advance(900);
+  }
+  assertEquals(stage.opened, 1);
+  const asked = ask(await stage.reach("b"), "go");
+  await stage.clock.advance(3_000);
+  assertEquals([...stage.connections.nodes], []);
+  stage.gates.open("go");
+  assertEquals(await asked, "go");
+});
