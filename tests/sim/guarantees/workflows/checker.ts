@@ -30,8 +30,10 @@ export const workflows: Checker<Setup, Step> = {
     slow: 200,
     found: {
       6: "An ask failed as not delivered when its process closed, although its message was stored.",
+      32: "The retry of a refused commit left its timer behind after a shutdown.",
       82: "The message of a stalled step was handled again after another replica had completed the step.",
       90: "One failed read of the store ended the wait of an ask.",
+      158: "A notice that was sent during a leave opened a connection, which nothing closed.",
     },
   },
   draw,

@@ -8,7 +8,9 @@ import { Replay } from "../../../../../src/durable/workflow/code/replay.ts";
 import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { countingClock } from "../../../../sim/guarantees/world/counting_clock.ts";
 import { test } from "../../../../support/pure.ts";
+import { FaultyStore } from "../../faulty_store.ts";
 import { upTo } from "../../workers.ts";
 import { at, type Code, delay, Jobs, live } from "../jobs.ts";
 
@@ -64,4 +66,20 @@ test("a run that stops while it delivers stored outcomes does not deliver the re
   await entities.close({ timeout: 0 });
   for (const _ of upTo(200)) await systemClock.yield();
   assertLess(delivered, 50);
+});
+
+test("a run that waits to retry a refused commit leaves no timer behind at a shutdown", async () => {
+  const time = new ManualClock();
+  const clock = countingClock(time);
+  const store = new FaultyStore(new MemoryStore({ forgets: false }));
+  const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  const entities = await Entities.open(system, { store });
+  entities.host(Jobs, (_, { step }) => step("work", () => delay(time, 10)));
+  await at(entities).start(1);
+  await time.advance(5);
+  store.fault = () => "full";
+  await time.advance(100);
+  await entities.close();
+  await system.shutdown();
+  assertEquals([...clock.pending], []);
 });
