@@ -213,7 +213,7 @@ Deno.test("a short timeout of a leaving node does not cut off answers that are s
   assertEquals(await asked, "go");
 });
 
-Deno.test("a client that is opened after the close is shared while it is used, and then closes by itself", async () => {
+Deno.test("a client that is opened after the close stays open while it is used, and then closes by itself", async () => {
   await using stage = new Stage();
   await stage.serve("b");
   await stage.connections.close(0);
@@ -221,10 +221,13 @@ Deno.test("a client that is opened after the close is shared while it is used, a
     await stage.reach("b");
     await stage.clock.advance(900);
   }
-  assertEquals(stage.opened, 1);
   const asked = ask(await stage.reach("b"), "go");
-  await stage.clock.advance(3_000);
-  assertEquals([...stage.connections.nodes], []);
+  await stage.clock.advance(12_000);
+  stage.connections.to(to("b"));
   stage.gates.open("go");
   assertEquals(await asked, "go");
+  await stage.clock.advance(900);
+  assertEquals([stage.opened, ...stage.connections.nodes], [1, "b"]);
+  await stage.clock.advance(100);
+  assertEquals([...stage.connections.nodes], []);
 });
