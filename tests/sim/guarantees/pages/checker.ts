@@ -25,13 +25,9 @@ export const pages: Checker<ReplicasSetup, Step> = {
   faults: [...REPLICAS_FAULTS, "page is cut", "page stalls", "page goes silent"],
   lawsOfFaults: SHUTDOWN_LAWS,
   seeds: {
-    gate: [5000, 5003, 5008, 5010, 5015, 5016, 5030, 5034, 5038, 5050, 5052, 5126],
+    gate: [5002, 5003, 5007, 5010, 5026, 5030, 5038, 5042, 5052, 5059, 5445],
     faultless: [3],
     slow: 200,
-    found: {
-      23: "One failed read of the store made a page's ask fail, although it was handled.",
-      5082: "A page was dropped after it had reconnected to a gateway whose time was behind.",
-    },
   },
   draw,
   play,
@@ -48,7 +44,7 @@ async function play(plan: Plan<ReplicasSetup, Step>, history: History): Promise<
   for (const step of plan.steps) replicas.fleet.at(step.at, () => site.act(step));
   await replicas.play({
     host: (entities, run) => hostKinds(entities, run, plan.setup.idleTimeout),
-    opened: (entities, run) => site.servers.push({ run, api: openGateway(entities) }),
+    opened: (entities, run) => site.servers.push({ run, api: openGateway(entities, run) }),
     closing: (run) => site.servers.find((server) => server.run === run)!.api.close(),
     calmDown: () => Promise.race([Promise.all(site.pages.map((page) => page.settled())), replicas.sleep(CALL_MS_MAX)]),
     read: (edge) => site.read(edge.entities!),

@@ -49,7 +49,8 @@ export interface Shown {
 export function checkStreams(history: Judged, page: Page, shown: Shown, entries: readonly Entry[]): void {
   const { who, state, errors } = page;
   const stored = entries.flatMap((entry) => "id" in entry ? entry.id : []);
-  const expected = state === "left" ? stored.slice(0, shown.lines.length) : stored;
+  const wanted = page.showsAllLines ? stored : stored.slice(stored.indexOf(shown.lines[0]!));
+  const expected = state === "left" ? wanted.slice(0, shown.lines.length) : wanted;
   if (expected.length > 0) history.cover("a page sees each event once and in order", "streams go on");
   if (state !== "left") history.cover("a live answer is current");
   if (shown.lines.join() !== expected.join()) {
@@ -79,7 +80,6 @@ export function checkCalls(history: Judged, page: Page, target: Call["target"], 
     if (outcome === undefined) violate("every call settles", "has not");
     else if (outcome === "failed" || outcome === "refused") violate("no call fails for good", `has got ${reply}`);
     else if (isAbandoned) {
-      history.count(`calls that are ${outcome} and ${times === 0 ? "not " : ""}handled`);
       if (times > 1) violate("an abandoned call is handled at most once", `was handled ${times} times`);
     } else if (times !== (outcome === "ok" ? 1 : 0)) {
       violate("a call is handled once", `is ${outcome}, and was handled ${times} times`);

@@ -32,6 +32,7 @@ const CUTS_MS_MAX = 3_000;
 export class Page {
   readonly who: string;
   readonly room: string;
+  readonly showsAllLines: boolean;
   /** The call that starts the page's workflow. */
   readonly start: Call = { id: "start", target: "draft" };
   readonly calls: Call[] = [];
@@ -54,28 +55,31 @@ export class Page {
   constructor(visit: Visit, replicas: Replicas, servers: readonly Server[], dice: Dice) {
     this.who = visit.who;
     this.room = visit.room;
+    this.showsAllLines = visit.last === undefined;
     this.#replicas = replicas;
     this.link = new Link(replicas.fleet.clock, visit.latencyMs);
     this.#client = this.#connect(visit, servers, dice);
     replicas.history.note(this.who, `enters ${this.room} over ${visit.transport}`);
     const room = this.#client.at("room", this.room);
-    this.#read(room.follow({ onPresence() {} }) as ReadableStream<Followed>, (item) => {
+    this.#read(room.follow({ onPresence() {}, last: visit.last }) as ReadableStream<Followed>, (item) => {
       if (item.kind === "reset") this.lines.length = 0;
       else this.lines.push(item.event.id);
     });
     this.#read(room.live({ type: "length" }), (length) => this.length = length);
     this.#record(this.start, this.#client.at("draft", this.who).start(undefined as never, { timeout: 100_000 }));
+    this.send(visit.firstRequest);
   }
 
-  send({ id, method, isRejected, timeout, abortsAfterMs }: Request): void {
+  send({ id, method, isRejected, extra, timeout, abortsAfterMs }: Request): void {
     const abort = new AbortController();
     if (abortsAfterMs !== null) this.link.clock.schedule(abortsAfterMs, () => abort.abort());
     const options = { timeout, signal: abort.signal };
+    const line = { id, who: this.who, isRejected, extra, padding: extra === "large" ? "x".repeat(30_000) : "" };
     const isNote = method === "send" || method === "ask";
     const call: Call = { id, target: isNote ? "draft" : "room" };
     const reply = isNote
       ? this.#client.at("draft", this.who)[method]({ type: "note", id }, options)
-      : this.#client.at("room", this.room).send({ type: method, id, who: this.who, isRejected }, options);
+      : this.#client.at("room", this.room).send({ type: method, ...line }, options);
     this.calls.push(call);
     this.#record(call, reply);
   }
@@ -152,7 +156,6 @@ export class Page {
     const settle = (outcome: NonNullable<Call["outcome"]>, value: unknown) => {
       call.outcome = outcome;
       call.reply = value;
-      history.count(`call ${outcome}`);
       history.note(this.who, `learns of ${call.id}: ${outcome}, ${value}`);
     };
     history.note(this.who, `sends ${call.id} to its ${call.target}`);

@@ -18,6 +18,9 @@ export interface Visit {
   readonly transport: "socket" | "http";
   readonly latencyMs: number;
   readonly leavesAt: number | null;
+  /** How many earlier lines it asks for, if not all. */
+  readonly last: number | undefined;
+  readonly firstRequest: Request;
 }
 
 /** One call of a page: `say` and `sayAsync` go to its room, and `send` and `ask` to its own workflow. */
@@ -25,6 +28,8 @@ export interface Request {
   readonly id: string;
   readonly method: "say" | "sayAsync" | "send" | "ask";
   readonly isRejected: boolean;
+  /** A large line is sent in parts, and a flood of lines uses up the credit of each page. */
+  readonly extra: "large" | "flood" | null;
   readonly timeout: number;
   readonly abortsAfterMs: number | null;
 }
@@ -84,6 +89,7 @@ function drawRequest(dice: Dice, id: string): Request {
     id,
     method: dice.chance(0.65) ? dice.pick(["say", "say", "sayAsync"]) : dice.pick(["send", "ask"]),
     isRejected: dice.chance(0.1),
+    extra: dice.mostly(null, 0.1, ["large", "large", "large", "flood"]),
     timeout: dice.mostly(30_000, 0.15, [50, 300, 2_000]),
     abortsAfterMs: dice.mostly(null, 0.12, [0, 3, 30, 200, 1_500]),
   };
@@ -102,6 +108,8 @@ function drawVisit(dice: Dice, who: string, at: number): Visit {
     transport: dice.chance(0.3) ? "http" : "socket",
     latencyMs: dice.pick([2, 20, 120]),
     leavesAt: dice.chance(0.3) ? Math.min(CHAOS_TO_MS, at + dice.below(15_000)) : null,
+    last: dice.pick([undefined, undefined, 2]),
+    firstRequest: drawRequest(dice, `${who}first`),
   };
 }
 

@@ -14,6 +14,7 @@ import {
 } from "@cinema/cinema/durable";
 import { type Gateway, gateway, type PresenceNotice } from "@cinema/cinema/web";
 import type { Run } from "../world/run.ts";
+import { STORE_EPOCH } from "../world/setup.ts";
 
 export const ORIGIN = "https://chat.example";
 
@@ -21,7 +22,7 @@ export const ORIGIN = "https://chat.example";
 export type Entry = { id: string; who: string } | Listed;
 
 export type Listed = { list: string[]; now: number; host: string };
-type Line = { id: string; who: string; isRejected?: boolean };
+type Line = { id: string; who: string; isRejected?: boolean; extra?: string | null; padding?: string | undefined };
 type Note = Message<number> & { type: "note"; id: string };
 
 export class Log {
@@ -42,8 +43,9 @@ export class Room extends DurableMethodActor<Log> {
     super(new Log());
     this.#run = run;
   }
-  say({ id, who, isRejected }: Line): number {
-    this.persist({ type: "said", id, who });
+  say({ id, who, isRejected, extra, padding }: Line): number {
+    for (let n = extra === "flood" ? 270 : 0; n > 0; n--) this.persist({ type: "said", id: `${id}.${n}`, who });
+    this.persist({ type: "said", id, who, padding });
     if (isRejected) throw new Rejection("No");
     return this.state.entries.length;
   }
@@ -79,14 +81,18 @@ export function hostKinds(entities: Entities, run: Run, idleTimeout: number): vo
   }, { strict: true, idleTimeout });
 }
 
-/** A gateway that lets every page in. Its token is its name. */
-export function openGateway(entities: Entities): Gateway<unknown> {
+/** A gateway that lets every page in, after a moment. Its token is its name, and the login of `p1` keeps expiring. */
+export function openGateway(entities: Entities, run: Run): Gateway<unknown> {
+  const allow = () => run.sleep(run.dice.pick([0, 0, 10])).then(() => true);
   return gateway(entities, {
     origins: [ORIGIN],
-    authenticate: (token) => ({ id: token! }),
+    authenticate: (token) => ({
+      id: token!,
+      ...token === "p1" && { expiresAt: STORE_EPOCH + run.process.clock.now() + 9_000 },
+    }),
     kinds: ({ expose, accept }) => ({
       room: expose(Rooms, {
-        allow: () => true,
+        allow,
         send: { say: accept(unchecked<Line>()), sayAsync: accept(unchecked<Line>()) },
         live: { length: accept() },
         follow: { state: Log, events: ["said"] },
@@ -94,7 +100,7 @@ export function openGateway(entities: Entities): Gateway<unknown> {
         onPresence: "present",
       }),
       draft: expose(Drafts, {
-        allow: () => true,
+        allow,
         start: accept(),
         send: { note: accept(unchecked<{ id: string }>()) },
         ask: { note: accept(unchecked<{ id: string }>()) },

@@ -13,11 +13,15 @@ type Judged = History<Law>;
 /** How a workflow has ended. */
 export type End = "done" | "undone";
 
+export function isEnd(status: string | undefined): status is End {
+  return status === "done" || status === "undone";
+}
+
 /** `status` is undefined if the store has no such workflow. */
 export function checkStart(history: Judged, record: WorkflowRecord, dossier: Dossier, status?: string): void {
   const { key, parent, firsts } = dossier;
   const outcomes = dossier.outcomesOf("start");
-  if (status !== undefined && parent === undefined && outcomes.every((outcome) => outcome === "not-delivered")) {
+  if (status !== undefined && parent === undefined && !dossier.mayHaveGot("start")) {
     history.violate("not-delivered changes nothing", `${key} has started`, key);
   }
   if (outcomes.length > 1) history.cover("one key starts one workflow");
@@ -28,16 +32,14 @@ export function checkStart(history: Judged, record: WorkflowRecord, dossier: Dos
   }
   const isStarted = status !== undefined || outcomes.includes("accepted") || record.facts.has(parent?.id ?? "");
   if (isStarted) history.cover("a started workflow ends");
-  if (isStarted && status !== "done" && status !== "undone") {
-    history.violate("a started workflow ends", `${key} is ${status ?? "missing"}`, key);
-  }
+  if (isStarted && !isEnd(status)) history.violate("a started workflow ends", `${key} is ${status ?? "missing"}`, key);
 }
 
-export function checkEnd(history: Judged, dossier: Dossier, end: End, { timeout }: Setup): void {
+export function checkEnd(history: Judged, dossier: Dossier, end: End, { timeout, queue }: Setup): void {
   const { key, job, parent, isCancelled, waits } = dossier;
   if (isCancelled) history.cover("an accepted cancel undoes");
   if (isCancelled && end === "done") history.violate("an accepted cancel undoes", `${key} is done`, key);
-  const mayBeCancelled = dossier.outcomesOf("cancel").some((outcome) => outcome !== "not-delivered");
+  const mayBeCancelled = dossier.mayHaveGot("cancel") || dossier.mayHaveGot("terminate") || "busy" in queue;
   const hasReason = mayBeCancelled || parent?.is === "call" || timeout !== null || rejects(job);
   if (!hasReason) history.cover("nothing is undone without a reason");
   if (end === "undone" && !hasReason) history.violate("nothing is undone without a reason", `${key} is undone`, key);
@@ -59,7 +61,6 @@ export function checkMessages(history: Judged, record: WorkflowRecord, dossier: 
     const outcomes = dossier.outcomesOf(type);
     if (outcomes.length === 0) continue;
     const times = [...record.facts].filter(([name, { value }]) => keyOf(name) === key && value === type).length;
-    history.count(times > 0 ? "messages received" : reported.has(type) ? "messages reported" : "messages, other");
     if (times > 0) history.cover("a message is received once");
     if (outcomes.includes("accepted")) history.cover("an accepted message is received or reported");
     if (outcomes.every((outcome) => outcome === "rejected")) history.cover("a rejected message is not received");
@@ -69,7 +70,7 @@ export function checkMessages(history: Judged, record: WorkflowRecord, dossier: 
     if (outcomes.includes("accepted") && !isReceived && !reported.has(type)) {
       violate("an accepted message is received or reported", `has lost ${type}`);
     }
-    if (outcomes.every((outcome) => outcome === "not-delivered")) {
+    if (!dossier.mayHaveGot(type)) {
       if (times > 0 || reported.has(type)) violate("not-delivered changes nothing", `has had ${type} in its inbox`);
     } else if (times > 0 && outcomes.every((outcome) => outcome === "rejected" || outcome === "not-delivered")) {
       violate("a rejected message is not received", `has received ${type}`);

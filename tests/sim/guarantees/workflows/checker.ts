@@ -5,21 +5,21 @@
  */
 
 import { ask } from "@cinema/cinema";
-import type { Entities } from "@cinema/cinema/durable";
+import type { Entities, ListedWorkflow } from "@cinema/cinema/durable";
 import { ignore } from "../../../../src/base/waiting/ignore.ts";
+import { parkAll } from "../../../support/parking.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import type { History } from "../runner/history.ts";
 import { Replicas, REPLICAS_EXCUSES, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
-import type { Run } from "../world/run.ts";
 import { CHAOS_TO_MS, REPLICAS_FAULTS } from "../world/weather.ts";
-import { checkEnd, checkMessages, checkStart, type End } from "./call_laws.ts";
+import { checkEnd, checkMessages, checkStart, isEnd } from "./call_laws.ts";
 import { placeOrder } from "./clients.ts";
 import { LAWS } from "./laws.ts";
 import { draw, type Setup, simplify, type Step } from "./plan.ts";
 import { checkLimits, checkSchedule, isPastFaults, TICK_SECONDS } from "./queue_laws.ts";
 import { WorkflowRecord } from "./record.ts";
 import { StepJudge } from "./step_laws.ts";
-import { hostWorkflows, KINDS, LEDGERS, Ledgers, Ticks, TIMES } from "./workflows.ts";
+import { BUG, hostWorkflows, KINDS, LEDGERS, Ledgers, Reruns, Ticks, TIMES } from "./workflows.ts";
 
 export const workflows: Checker<Setup, Step> = {
   name: "workflows",
@@ -33,16 +33,9 @@ export const workflows: Checker<Setup, Step> = {
     "a wait outlasts a failed read",
   ],
   seeds: {
-    gate: [5004, 5007, 5020, 5039, 5042, 5046, 5052, 5059, 5066, 5136, 5142, 5147],
-    faultless: [5],
+    gate: [5001, 5008, 5021, 5028, 5030, 5032, 5036, 5045, 5062, 5094, 5098, 5106, 5107, 5156],
+    faultless: [82, 83, 99],
     slow: 200,
-    found: {
-      6: "An ask failed as not delivered when its process closed, although its message was stored.",
-      32: "The retry of a refused commit left its timer behind after a shutdown.",
-      82: "The message of a stalled step was handled again after another replica had completed the step.",
-      90: "One failed read of the store ended the wait of an ask.",
-      158: "A notice that was sent during a leave opened a connection, which nothing closed.",
-    },
   },
   draw,
   play,
@@ -55,6 +48,7 @@ const BACKLOG_MS_MAX = 400_000;
 
 async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
   const { setup } = plan;
+  using _parking = setup.parksAll ? parkAll() : undefined;
   const replicas = new Replicas(plan, history);
   const record = new WorkflowRecord(replicas);
   for (const step of plan.steps) {
@@ -69,44 +63,43 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
       entities.schedule(Ticks, "t").set(rules).catch(ignore("Each replica sets the schedule"));
     },
     reported(event) {
+      if (event.kind === "held" && `${event.error}`.includes(BUG)) {
+        // The replicas have just recorded this event as a violation of "nothing is held", but the plan has caused it.
+        history.violations.pop();
+        record.dossiers.get(event.key)!.isBugFixed = true;
+      }
       if (event.kind !== "delivery-failed" || event.isRetried) return;
       record.dossiers.get(event.key)?.reported.add(event.messageType);
     },
     async calmDown(edge) {
-      await awaitSchedule(edge, replicas);
+      const deadline = replicas.now + BACKLOG_MS_MAX;
+      while (replicas.now < deadline && !await releaseBacklog(edge.entities!, record)) await edge.sleep(4_000);
       await edge.entities!.schedule(Ticks, "t").pause(PATIENT);
-      await awaitBacklog(edge, replicas);
     },
     read: (edge) => read(edge.entities!, record, setup),
   });
 }
 
 /** A list reads only the store, so it wakes no workflow that has been forgotten. */
-async function listStatuses(entities: Entities): Promise<Map<string, string>> {
-  const lists = await Promise.all(Object.values(KINDS).map((kind) => Array.fromAsync(entities.list(kind))));
-  return new Map(lists.flat().map(({ key, status }) => [key, status]));
+async function listAll(entities: Entities): Promise<ListedWorkflow[]> {
+  const lists = [entities.list(KINDS.free), entities.list(KINDS.queued), entities.list(Reruns)];
+  return (await Promise.all(lists.map((list) => Array.fromAsync(list)))).flat();
 }
 
-/** After failed commits, the schedule's timer can wait a minute for its retry. A pause would drop the missed times. */
-async function awaitSchedule(edge: Run, replicas: Replicas): Promise<void> {
-  const deadline = replicas.now + BACKLOG_MS_MAX;
-  const ledger = ask(edge.entities!.at(Ledgers, TIMES));
-  while (replicas.now < deadline && !isPastFaults(await ledger.ids({}, PATIENT))) await edge.sleep(4_000);
-}
-
-async function awaitBacklog(edge: Run, replicas: Replicas): Promise<void> {
-  const deadline = replicas.now + BACKLOG_MS_MAX;
-  while (replicas.now < deadline && !(await listStatuses(edge.entities!)).values().every(isEnd)) {
-    await edge.sleep(4_000);
+/** Releases only what is listed as paused or held, so that it repairs nothing. Returns whether all work is done. */
+async function releaseBacklog(entities: Entities, { dossiers }: WorkflowRecord): Promise<boolean> {
+  const open = (await listAll(entities)).filter(({ status }) => !isEnd(status));
+  const queue = await entities.queue(KINDS.queued, PATIENT);
+  if (queue.isPaused && queue.pausedUntil === undefined) await entities.resumeQueue(KINDS.queued);
+  for (const { key, isPaused } of open.filter(({ isPaused, status }) => isPaused || status === "held")) {
+    await entities.at(KINDS[dossiers.get(key)!.job.kind], key)[isPaused ? "resume" : "retry"]();
   }
-}
-
-function isEnd(status: string | undefined): status is End {
-  return status === "done" || status === "undone";
+  // After failed commits, the schedule's timer can wait a minute for its retry. A pause would drop the missed times.
+  return open.length === 0 && isPastFaults(await ask(entities.at(Ledgers, TIMES)).ids({}, PATIENT));
 }
 
 async function read(entities: Entities, record: WorkflowRecord, setup: Setup): Promise<Verdict> {
-  const statuses = await listStatuses(entities);
+  const statuses = new Map((await listAll(entities)).map(({ key, status }) => [key, status]));
   const idsOf = (key: string) => ask(entities.at(Ledgers, key)).ids({}, PATIENT);
   const handled = (await Promise.all(LEDGERS.map(idsOf))).flat();
   const times = await idsOf(TIMES);
@@ -118,12 +111,14 @@ async function read(entities: Entities, record: WorkflowRecord, setup: Setup): P
     const steps = new StepJudge(history, record, handled);
     for (const dossier of record.dossiers.values()) {
       const status = statuses.get(dossier.key);
-      history.count(`workflows ${status ?? "not started"}`);
       history.note(dossier.key, `is ${status}: ${JSON.stringify(dossier.job.actions)}`);
       checkStart(history, record, dossier, status);
+      steps.checkRestarts(dossier, setup);
       if (!isEnd(status)) continue;
       checkEnd(history, dossier, status, setup);
       checkMessages(history, record, dossier, status);
+      // A workflow that is terminated undoes nothing, and nor do its children.
+      if (record.dossiers.get(dossier.key.split("/")[0]!)!.mayHaveGot("terminate")) continue;
       steps.checkEffects(dossier, status);
       steps.checkChild(dossier, status, statuses.get(dossier.parent?.key ?? ""));
     }

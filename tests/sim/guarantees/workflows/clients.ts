@@ -6,9 +6,10 @@
 import { MessageError, Rejection } from "@cinema/cinema";
 import { outcomeOf } from "../world/replicas.ts";
 import type { Run } from "../world/run.ts";
-import type { Call, NoteCall, Order } from "./plan.ts";
+import { STORE_EPOCH } from "../world/setup.ts";
+import type { Call, NoteCall, Operation, Order } from "./plan.ts";
 import type { Dossier, Outcome, Wait, WorkflowRecord } from "./record.ts";
-import { KINDS } from "./workflows.ts";
+import { KINDS, Reruns } from "./workflows.ts";
 
 const TIMEOUT_MS = 5_000;
 
@@ -39,12 +40,14 @@ class Client {
       case "start":
         return replicas.finishing(this.#run, this.#recorded("start", this.#start(number, call.timeout)));
       case "cancel":
-        return replicas.finishing(this.#run, this.#recorded("cancel", this.#cancel()));
+        return replicas.finishing(this.#run, this.#recorded("cancel", this.#cancel(number % 2 === 0)));
       case "send":
         return replicas.finishing(this.#run, this.#recorded(call.type, this.#send(call)));
       case "ask":
         // A replica closes without waiting for a reply, which may take as long as the workflow does.
         return this.#recorded(call.type, this.#ask(call));
+      default:
+        return this.#recorded(call.is, this.#operate(call.is, number));
     }
   }
 
@@ -61,8 +64,24 @@ class Client {
     this.#watch("result", ref.result().then((facts) => this.#record.learn(facts)));
   }
 
-  async #cancel(): Promise<void> {
-    if (await this.#ref().cancel("", { timeout: TIMEOUT_MS })) this.#dossier.isCancelled = true;
+  async #restart(number: number): Promise<void> {
+    const { key, restarts } = this.#dossier;
+    const id = `${key} restart ${number}`;
+    const earlier = [...restarts.keys()];
+    if (await this.#run.entities!.at(Reruns, `${key}+`).start({ type: "restart", id })) restarts.set(id, earlier);
+  }
+
+  async #cancel(early: boolean): Promise<void> {
+    if (await this.#ref().cancel("", { timeout: TIMEOUT_MS, early })) this.#dossier.isCancelled = true;
+  }
+
+  async #operate(operation: Operation, number: number): Promise<void> {
+    const entities = this.#run.entities!;
+    const until = STORE_EPOCH + this.#record.replicas.now + 8_000;
+    if (operation === "restart") await this.#restart(number);
+    else if (operation === "break") await entities.pauseQueue(KINDS.queued, { until });
+    else if (operation === "pauseQueue" || operation === "resumeQueue") await entities[operation](KINDS.queued);
+    else await this.#ref()[operation]();
   }
 
   async #send({ type, isKeyed, early }: NoteCall): Promise<void> {
@@ -95,7 +114,6 @@ class Client {
     const error = await call.catch((error) => error);
     if (error === undefined) entry.outcome = "accepted";
     else entry.outcome = error instanceof Rejection ? "rejected" : outcomeOf(error);
-    history.count(`call ${entry.outcome}`);
     history.note(key, `answers ${what} from ${this.#run.name} as ${entry.outcome} ${error ?? ""}`);
     const hasFailed = entry.outcome !== "accepted" && entry.outcome !== "rejected";
     // The replica's own close ends only the calls that it has not waited for.
@@ -116,9 +134,7 @@ class Client {
     history.note(key, `ends the wait of ${this.#run.name} for its ${what} as ${wait.end} ${error ?? ""}`);
     const troubles = replicas.fleet.troublesIn(beganAt, replicas.now);
     if (troubles.some(({ kind }) => kind === "failing reads")) history.cover("a wait outlasts a failed read");
-    if (wait.end !== "failed") return;
-    history.count(`${what.split(" ")[0]} fails with ${error.name}${this.#isClosed ? " in a close" : ""}`);
-    if (this.#isClosed) return;
+    if (wait.end !== "failed" || this.#isClosed) return;
     const text = `${what} of ${key}: ${error}`;
     if (replicas.setup.weather === "calm") history.violate("a shutdown fails nothing", text, key);
     const isAboutDelivery = error instanceof MessageError && error.outcome !== "handled";

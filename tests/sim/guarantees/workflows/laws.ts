@@ -1,6 +1,7 @@
 /** What the checker of workflows demands. */
 export const LAWS = {
   "a started workflow ends": "Each workflow whose start was stored or answered is done or undone in the end.",
+  "a rerun is not lost": "With rerun, each accepted start leads to a run, unless a newer start replaces it.",
   "one key starts one workflow":
     "Of the starts of one key, at most one is the first, and its input is the one that runs.",
   "not-delivered changes nothing": "A start, send or ask that has failed as not delivered has stored nothing.",
@@ -9,14 +10,14 @@ export const LAWS = {
   "a wait outlasts a failed read": "A wait fails only as not delivered or unknown, and never with the store's error.",
   "an end is final": "The result that a caller gets is the one that the workflow keeps.",
   "an accepted cancel undoes": "A workflow whose cancel has returned true is not done.",
-  "nothing is undone without a reason": "Only a cancel, a timeout, a rejection or a parent undoes a workflow.",
+  "nothing is undone without a reason": "Only a client, a timeout, a rejection, a parent or a busy queue undoes it.",
   "a message is received once": "A workflow receives each message at most once, however often it is sent with its key.",
   "an accepted message is received or reported": "A workflow receives each accepted message, or reports it at its end.",
   "a rejected message is not received": "A workflow receives no message whose senders were all rejected.",
   "a retry gets the first answer": "A message that was accepted is not rejected when it is sent again with its key.",
   "only one result is stored": "All replays and callers see the same result of a step, a race or a receive.",
   "a stored step never runs again": "No attempt of a step starts after its result has been seen.",
-  "a shutdown repeats no step": "While replicas only come and go gracefully, no step succeeds twice.",
+  "a shutdown repeats no step": "While replicas only come and go gracefully, only a timeout or a retry repeats a step.",
   "a step has one key": "All attempts of a step have the same idempotency key.",
   "a step's message is handled once": "Each message through a step's at is handled once, and has one reply.",
   "a tell arrives": "Each stored tell of a workflow is handled.",

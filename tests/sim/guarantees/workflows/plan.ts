@@ -3,19 +3,23 @@
  * @module
  */
 
+import type { QueueOptions } from "@cinema/cinema/durable";
 import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
 import type { Dice } from "../runner/dice.ts";
 import { drawFault, type Fault } from "../world/faults.ts";
-import { drawFaults, drawMoment, drawSetup, type Moment, type ReplicasSetup } from "../world/weather.ts";
+import { CHAOS_TO_MS, drawFaults, drawMoment, drawSetup, type Moment, type ReplicasSetup } from "../world/weather.ts";
 
 export interface Setup extends ReplicasSetup {
-  readonly queue: { readonly limit?: number; readonly groupLimit?: number; readonly concurrency?: number };
+  readonly queue: Omit<QueueOptions<Job>, "group" | "priority">;
   /** With few permits, shards are lent. */
   readonly maxSteps: number;
   /** The timeout of each workflow, or null. */
   readonly timeout: number | null;
   /** What the schedule does while its previous run has not ended. */
   readonly busy: "allow" | "wait";
+  readonly rerun: "skip" | "wait" | "replace" | "send";
+  /** Whether each waiting workflow is unloaded, as in a long backlog. */
+  readonly parksAll: boolean;
 }
 
 /** A step of a workflow. */
@@ -25,20 +29,28 @@ export interface Task {
   readonly ms: number;
   /** So many attempts fail, after some or all of their effects. */
   readonly failures: number;
+  readonly backoffMs: number;
+  /** How much longer than its timeout the first attempt takes, or null if the step has no timeout. */
+  readonly overrunMs: number | null;
   /** The number of its messages through `at`. */
   readonly sends: number;
   /** Whether it saves its progress between those messages. */
   readonly saves: boolean;
   readonly hasUndo: boolean;
+  /** Such a step throws a `Rejection`, or uses up its tries if it has failures. */
   readonly isRejected: boolean;
   readonly abortOnCancel: boolean;
 }
 
+/** A `bell` waits for a message without a timeout. A `bug` holds the workflow until it is retried. */
+const SIMPLE_ACTIONS = ["sleep", "receive", "raced receive", "Promise.race", "bell", "tell", "bug"] as const;
+const NESTING_ACTIONS = ["map", "race", "shield", "call", "start"] as const;
+
 export type Action =
   | Task
-  | { readonly is: "sleep" | "receive" | "tell"; readonly name: string; readonly ms: number }
-  | { readonly is: "map" | "race"; readonly name: string; readonly parts: readonly Task[] }
-  | { readonly is: "call" | "start"; readonly name: string; readonly job: Job };
+  | { readonly is: typeof SIMPLE_ACTIONS[number]; readonly name: string; readonly ms: number }
+  | { readonly is: "map" | "race" | "shield"; readonly name: string; readonly parts: readonly Task[] }
+  | { readonly is: "call" | "start"; readonly name: string; readonly job: Job; readonly timeout: number };
 
 /** The input of a workflow, which is the program that it runs. */
 export interface Job {
@@ -62,10 +74,13 @@ export interface NoteCall {
   readonly early: boolean;
 }
 
+/** A `restart` starts a kind with `rerun`, and a `break` is a pause of the queue that ends by itself. */
+export type Operation = "pause" | "resume" | "retry" | "terminate" | "restart" | "pauseQueue" | "break" | "resumeQueue";
+
 /** One call about a workflow, from any replica. A start without a timeout has null. */
 export type Call =
   & { readonly afterMs: number; readonly from: number }
-  & (NoteCall | { readonly is: "start"; readonly timeout: number | null } | { readonly is: "cancel" });
+  & (NoteCall | { readonly is: "start"; readonly timeout: number | null } | { readonly is: "cancel" | Operation });
 
 /** A key with its program, and all calls about it. */
 export interface Order extends Moment {
@@ -77,7 +92,8 @@ export interface Order extends Moment {
 
 export type Step = Fault | Order;
 
-const ORDERS = 14;
+const ORDERS = 12;
+const HOUR_MS = 3_600_000;
 const QUEUES: readonly Setup["queue"][] = [
   { limit: 1 },
   { limit: 2 },
@@ -85,6 +101,11 @@ const QUEUES: readonly Setup["queue"][] = [
   { concurrency: 1 },
   { concurrency: 2 },
   { concurrency: 2, limit: 3 },
+  { concurrency: 2, rate: { count: 2, per: 600, countRetries: true } },
+  { rate: { count: 2, per: 600, countRetries: true } },
+  { limit: 3, groupRate: { count: 1, per: 500 } },
+  { groupLimit: 2, busy: "skip" },
+  { groupLimit: 2, busy: "replace" },
 ];
 
 export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } {
@@ -94,6 +115,8 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     maxSteps: dice.pick([1, 2, 100]),
     timeout: dice.pick([null, null, 6_000]),
     busy: dice.pick(["allow", "wait"]),
+    rerun: dice.pick(["skip", "wait", "replace", "send"]),
+    parksAll: dice.chance(0.3),
   };
   const faults = drawFaults(dice, setup);
   // A wait passes on to its workflow's next owner, unless there is none. So all replicas must often close together.
@@ -105,7 +128,7 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     return { kind: "order", ...drawMoment(dice, faults), key: `w${index}`, job, calls: drawCalls(dice, setup) };
   });
   const interrupted = faults.flatMap((fault, index) => drawInterrupted(dice, fault, `f${index}`));
-  return { setup, steps: [...faults, ...orders, ...interrupted].sort((a, b) => a.at - b.at) };
+  return { setup, steps: [...faults, ...orders, ...interrupted, ...drawBacklog(dice)].sort((a, b) => a.at - b.at) };
 }
 
 /** An order without each of its actions, and without each of its calls. */
@@ -124,29 +147,43 @@ export function tasksOf(action: Action): readonly Task[] {
   return "parts" in action ? action.parts : [];
 }
 
-/** Whether a program, or one that it calls, has a step that rejects. */
+/** Whether a program, or one that it calls, has a step that rejects or a call that can time out. */
 export function rejects({ actions }: Job): boolean {
   return actions.some((action) =>
-    action.is === "call" ? rejects(action.job) : tasksOf(action).some((t) => t.isRejected)
+    action.is === "call" ? action.timeout < HOUR_MS || rejects(action.job) : tasksOf(action).some((t) => t.isRejected)
   );
+}
+
+function orderOf(key: string, at: number, kind: Job["kind"], actions: Action[], ...calls: Call[]): Order {
+  const start: Call = { is: "start", timeout: null, afterMs: 0, from: 0 };
+  const job: Job = { kind, start: 0, group: "g", actions, repeats: 0 };
+  return { kind: "order", at, waitsForMove: false, from: 0, key, job, calls: [start, ...calls] };
+}
+
+/** Waits that are interrupted, and short jobs in a paused queue. They come last, so that nothing later wakes them. */
+function drawBacklog(dice: Dice): Order[] {
+  const pause: Call = { is: dice.pick(["pauseQueue", "break"]), afterMs: 0, from: 0 };
+  const task = { ...drawTask(dice, "a0", false), ms: 5, failures: 0, sends: 0, overrunMs: null };
+  const jobs = dice.times(7, (index) => orderOf(`q${index}`, CHAOS_TO_MS, "queued", [task]));
+  const waits = (["sleep", "bell"] as const).map((is, index) => {
+    const stop: Call = { is: dice.pick(["pause", "pause", "terminate"]), afterMs: 700, from: 0 };
+    return orderOf(`s${index}`, CHAOS_TO_MS - 1_500, "queued", [{ is, name: "a0", ms: 900 }], stop);
+  });
+  return [...waits, orderOf("q", CHAOS_TO_MS - 300, "free", [], pause), ...jobs];
 }
 
 /** Workflows that a fault meets at a delicate moment: amid the messages of a step, or before the reply to an ask. */
 function drawInterrupted(dice: Dice, fault: Fault, name: string): Order[] {
-  const start: Call = { is: "start", timeout: null, afterMs: 0, from: 0 };
-  const orderOf = (index: number, actions: Action[], ...calls: Call[]): Order => {
-    const job: Job = { kind: "free", start: 0, group: "g", actions, repeats: 0 };
-    const moment = { at: fault.at - 200 - dice.below(400), waitsForMove: false, from: 0 };
-    return { kind: "order", ...moment, key: `${name}w${index}`, job, calls: [start, ...calls] };
-  };
+  const before = (index: number, actions: Action[], ...calls: Call[]) =>
+    orderOf(`${name}w${index}`, fault.at - 200 - dice.below(400), "free", actions, ...calls);
   if ((fault.kind === "pause" || fault.kind === "isolation") && fault.ms > LEASE_MS) {
-    return dice.times(3, (index) => orderOf(index, [{ ...drawTask(dice, "a0", false), ms: 1_200, sends: 3 }]));
+    return dice.times(3, (index) => before(index, [{ ...drawTask(dice, "a0", false), ms: 1_200, sends: 3 }]));
   }
   if (fault.kind !== "leave" && fault.kind !== "leave all" && fault.kind !== "failing reads") return [];
   const ms = fault.kind === "failing reads" ? 600 : 1_500;
   const actions: Action[] = [{ is: "sleep", name: "a0", ms }, { is: "receive", name: "a1", ms: 1_500 }];
   const ask = { is: "ask", type: "m0", isKeyed: false, early: true, afterMs: 0 } as const;
-  return dice.times(3, (index) => orderOf(index, actions, { ...ask, from: dice.below(60) }));
+  return dice.times(3, (index) => before(index, actions, { ...ask, from: dice.below(60) }));
 }
 
 function drawCalls(dice: Dice, { weather }: Setup): Call[] {
@@ -163,16 +200,20 @@ function drawCalls(dice: Dice, { weather }: Setup): Call[] {
     calls.push({ ...note, ...after(afterMs) });
     if (note.isKeyed) calls.push({ ...note, ...after(afterMs + soon()) });
   }
-  if (dice.chance(0.2)) calls.push({ is: "cancel", ...after(soon()) });
+  const stopMs = dice.pick([soon(), calls.at(-1)!.afterMs]);
+  if (dice.chance(0.4)) calls.push({ is: dice.pick(["cancel", "cancel", "terminate", "retry"]), ...after(stopMs) });
+  for (const [pause, resume] of [["pause", "resume"], ["pauseQueue", "resumeQueue"]] as const) {
+    const afterMs = soon();
+    if (dice.chance(0.2)) calls.push({ is: pause, ...after(afterMs) }, { is: resume, ...after(afterMs + soon()) });
+  }
+  if (dice.chance(0.25)) calls.push(...dice.times(4, (): Call => ({ is: "restart", ...after(soon()) })));
   return calls;
 }
 
 /** A tree of workflows has one group. Otherwise two trees could each hold the slot that the other needs. */
 function drawJob(dice: Dice, group: string, depth: number): Job {
-  const actions = dice.times(
-    1 + dice.below(depth === 0 ? 4 : 2),
-    (index) => drawAction(dice, `a${index}`, group, depth),
-  );
+  const count = 1 + dice.below(depth === 0 ? 4 : 2);
+  const actions = dice.times(count, (index) => drawAction(dice, `a${index}`, group, depth));
   const kind = dice.chance(0.6) ? "queued" : "free";
   // The time between its first and its last step shows that a job has a slot.
   if (kind === "queued" && dice.chance(0.7)) actions.unshift(drawTask(dice, "first", false));
@@ -184,17 +225,20 @@ function drawJob(dice: Dice, group: string, depth: number): Job {
 /** Two steps with undos, and a rejection, which undoes them and all before them. */
 function drawFailingEnd(dice: Dice): Task[] {
   const undoable = ["book", "charge"].map((name) => ({ ...drawTask(dice, name, false), hasUndo: true }));
-  return [...undoable, { ...drawTask(dice, "ship", false), isRejected: true, failures: 0, sends: 0 }];
+  return [...undoable, { ...drawTask(dice, "ship", false), isRejected: true, sends: 0 }];
 }
 
 function drawAction(dice: Dice, name: string, group: string, depth: number): Action {
-  const is = dice.mostly(dice.pick(["step", "receive"]), 0.5, ["sleep", "tell", "map", "race", "call", "start"]);
+  const is = dice.mostly("step", 0.75, [...SIMPLE_ACTIONS, "receive", ...NESTING_ACTIONS, "call"]);
   switch (is) {
     case "step":
       return drawTask(dice, name, true);
     case "call":
     case "start":
-      return depth < 2 ? { is, name, job: drawJob(dice, group, depth + 1) } : drawTask(dice, name, true);
+      if (depth === 2) return drawTask(dice, name, true);
+      return { is, name, job: drawJob(dice, group, depth + 1), timeout: dice.mostly(HOUR_MS, 0.2, [800]) };
+    case "shield":
+      return { is, name, parts: [drawTask(dice, `${name}p`, false)] };
     case "map":
     case "race":
       return { is, name, parts: dice.times(3, (index) => drawTask(dice, `${name}p${index}`, is === "map")) };
@@ -209,7 +253,9 @@ function drawTask(dice: Dice, name: string, mayReject: boolean): Task {
     is: "step",
     name,
     ms: dice.pick([0, 5, 5, 50, 300, 1_200]),
-    failures: isRejected ? 0 : dice.pick([0, 0, 0, 0, 1, 2]),
+    failures: dice.pick([0, 0, 0, 0, 1, 2]),
+    backoffMs: dice.mostly(dice.pick([0, 200, 200, 1_200]), 0.012, [61_000]),
+    overrunMs: dice.mostly(null, 0.08, [100, 300, HOUR_MS]),
     sends: isRejected ? 0 : dice.pick([0, 0, 1, 3, 3]),
     saves: dice.chance(0.5),
     hasUndo: dice.chance(0.6),

@@ -30,7 +30,7 @@ export function checkLimits(history: Judged, record: WorkflowRecord, { queue }: 
   const jobs = [...Map.groupBy(steps, ({ dossier }) => dossier).values()]
     .map((own) => ({ ...own[0]!, ended: Math.max(...own.map(({ ended }) => ended)) }));
 
-  function check(limit: keyof Setup["queue"], spans: readonly Span[]): void {
+  function check(limit: "limit" | "groupLimit" | "concurrency", spans: readonly Span[]): void {
     for (const { began } of spans) {
       const open = spans.filter((span) => span.began <= began && began < span.ended);
       const keys = new Set(open.map(({ dossier }) => limit === "concurrency" ? dossier.key : slotOf(dossier, record)));

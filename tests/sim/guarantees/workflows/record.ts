@@ -64,6 +64,9 @@ export class Dossier {
   readonly waits: Wait[] = [];
   /** Whether a cancel was told that it has taken effect. */
   isCancelled = false;
+  isBugFixed = false;
+  /** The accepted starts of its key in the kind with `rerun`, each with those that were accepted before it was sent. */
+  readonly restarts: Map<string, readonly string[]> = new Map();
 
   constructor(key: string, job: Job, parent?: Parent) {
     this.key = key;
@@ -73,6 +76,10 @@ export class Dossier {
 
   outcomesOf(what: string): Outcome[] {
     return this.calls.filter((call) => call.what === what).map(({ outcome }) => outcome);
+  }
+
+  mayHaveGot(what: string): boolean {
+    return this.outcomesOf(what).some((outcome) => outcome !== "not-delivered");
   }
 }
 

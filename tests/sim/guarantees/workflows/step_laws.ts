@@ -6,7 +6,7 @@
 import type { History } from "../runner/history.ts";
 import type { End } from "./call_laws.ts";
 import type { Law } from "./laws.ts";
-import { type Task, tasksOf } from "./plan.ts";
+import { type Setup, type Task, tasksOf } from "./plan.ts";
 import { type Attempt, type Dossier, keyOf, type WorkflowRecord } from "./record.ts";
 
 type Judged = History<Law>;
@@ -39,8 +39,20 @@ export class StepJudge {
         this.#violate("a stored step never runs again", id, `does on ${late.run.name}`);
       }
       if (attempts.filter(({ hasSucceeded }) => hasSucceeded).length < 2) continue;
-      this.#history.count("steps that succeed twice");
+      const dossier = this.#record.dossiers.get(keyOf(id))!;
+      const hasTimeout = dossier.job.actions.flatMap(tasksOf).some(({ overrunMs }) => overrunMs !== null);
+      if (hasTimeout || dossier.mayHaveGot("retry")) continue;
       if (this.#record.replicas.setup.weather === "calm") this.#violate("a shutdown repeats no step", id, "ran twice");
+    }
+  }
+
+  /** An accepted start leads to a run with its input, unless the kind lets a newer start replace it. */
+  checkRestarts({ key, restarts }: Dossier, { rerun }: Setup): void {
+    const ran = [...this.#handled.keys()].filter((id) => id.startsWith(`${key} restart `));
+    for (const [id, earlier] of restarts) {
+      this.#history.cover("a rerun is not lost");
+      const isReplaced = (rerun === "wait" || rerun === "replace") && ran.some((other) => !earlier.includes(other));
+      if (!ran.includes(id) && !isReplaced) this.#violate("a rerun is not lost", id, "has not run");
     }
   }
 
@@ -51,10 +63,9 @@ export class StepJudge {
     for (const action of job.actions) {
       const id = `${key} r0 ${action.name}`;
       const fact = this.#record.valueOf(id);
-      if (action.is === "tell" && fact !== undefined) this.#history.cover("a tell arrives");
-      if (action.is === "tell" && fact !== undefined && !this.#handled.has(id)) {
-        this.#violate("a tell arrives", id, "is missing");
-      }
+      const isTold = action.is === "tell" && fact !== undefined;
+      if (isTold) this.#history.cover("a tell arrives");
+      if (isTold && !this.#handled.has(id)) this.#violate("a tell arrives", id, "is missing");
       for (const task of tasksOf(action)) {
         const isKept = end === "done" && (action.is !== "race" || fact === task.name);
         this.#checkTask(`${key} r0 ${task.name}`, task, isKept);

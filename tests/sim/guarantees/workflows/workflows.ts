@@ -18,7 +18,9 @@ import type { Run } from "../world/run.ts";
 import { type Action, type Job, NOTE_TYPES, type NoteType, type Setup, type Task } from "./plan.ts";
 import type { Attempt, Facts, WorkflowRecord } from "./record.ts";
 
-type Note = Message<string> & { readonly type: NoteType };
+type Note = Message<string> & ({ readonly type: NoteType } | { readonly type: "ring"; readonly id: string });
+type Bell = { readonly kind: Job["kind"]; readonly key: string; readonly id: string; readonly ms: number };
+type Restart = { readonly type: "restart"; readonly id: string };
 
 /** Lists the ids of the messages that it has handled. */
 export class Ledger extends DurableMethodActor<{ ids: string[] }> {
@@ -41,6 +43,12 @@ export const KINDS: Readonly<Record<Job["kind"], Workflow<Job, Facts, Note>>> = 
 /** A scheduled workflow, which writes its time into the ledger {@linkcode TIMES}. */
 export const Ticks: Workflow<void, void> = workflow<void, void>("tick");
 export const TIMES = "times";
+/** Sends a message to another workflow after a delay. */
+const Bells = workflow("bell", (bell: Bell, { tell }) => tell(KINDS[bell.kind], bell.key, { type: "ring", ...bell }));
+/** A kind with `rerun`, which writes the id of its input into a ledger. */
+export const Reruns: Workflow<Restart, void> = workflow<Restart, void>("rerun");
+export const BUG = "A planned bug";
+const timeoutFor = (workMs: number) => Math.max(2_500, 4 * workMs);
 /** The ledgers of the steps, undos and tells. */
 export const LEDGERS = ["x", "y", "z"] as const;
 
@@ -49,14 +57,19 @@ export function hostWorkflows(entities: Entities, run: Run, record: WorkflowReco
   const { idleTimeout, maxSteps, queue } = setup;
   const code = (job: Job, ctx: WorkflowContext<Job, Note>) => new Interpreter(job, ctx, run, record).play();
   const older = Array(run.release).fill(code);
-  const options = { idleTimeout, maxSteps, timeout: setup.timeout ?? Infinity, strict: true, older };
-  const grouped = queue.groupLimit === undefined ? queue : { ...queue, group: ({ group }: Job) => group };
+  const options = { idleTimeout, maxSteps, timeout: setup.timeout ?? Infinity, strict: true, older, keep: 10_000_000 };
+  const order = { group: ({ group }: Job) => group, priority: ({ actions }: Job) => actions.length % 2 };
   entities.host(Ledgers, () => new Ledger({ ids: [] }), { idleTimeout });
   entities.host(KINDS.free, code, options);
-  entities.host(KINDS.queued, code, { ...options, queue: grouped });
+  entities.host(KINDS.queued, code, { ...options, queue: { ...queue, ...order } });
   entities.host(Ticks, async (_, { tell, scheduledAt }) => {
     await tell(Ledgers, TIMES, { type: "add", id: `${scheduledAt}` });
   }, { strict: true });
+  entities.host(Bells, { delay: ({ ms }) => ms });
+  entities.host(Reruns, async ({ id }, { step, tell }) => {
+    await step("work", () => run.sleep(200));
+    await tell(Ledgers, LEDGERS[2], { type: "add", id });
+  }, { strict: true, rerun: setup.rerun, delay: 100, queue: { limit: 2 }, keep: 1_000 });
 }
 
 /** One run or replay of a workflow's code. */
@@ -93,8 +106,10 @@ class Interpreter {
       case "sleep":
         return await ctx.sleep(action.ms);
       case "map":
-        await ctx.map(action.parts, (part) => this.#step(part));
+        await ctx.map(action.parts, (part) => this.#step(part), { concurrency: 2 });
         return;
+      case "shield":
+        return await ctx.shield(() => this.#step(action.parts[0]!));
       case "race":
         facts[id] = await ctx.race(action.parts.map((part) => () => this.#step(part).then(() => part.name)));
         return;
@@ -102,22 +117,35 @@ class Interpreter {
         await ctx.tell(Ledgers, LEDGERS[1], { type: "add", id });
         facts[id] = "told";
         return;
-      case "receive": {
-        const note = await ctx.receive(NOTE_TYPES, { timeout: action.ms });
-        facts[id] = note?.type ?? "nothing";
-        if (note === undefined) return;
-        this.#record.dossiers.get(ctx.key)!.seen.add(note.type);
-        return ctx.reply(note, id);
-      }
+      case "bug":
+        if (this.#record.dossiers.get(ctx.key)!.isBugFixed) return;
+        throw new Error(BUG);
+      case "bell":
+        await ctx.start(Bells, id, { kind: this.#job.kind, key: ctx.key, id, ms: action.ms });
+        await ctx.receive("ring", { match: { id } });
+        return;
+      case "receive":
+        return this.#answer(id, await ctx.receive(NOTE_TYPES, { timeout: action.ms }));
+      case "raced receive":
+        return this.#answer(id, await ctx.race([() => ctx.receive(NOTE_TYPES), () => ctx.sleep(action.ms)]));
+      case "Promise.race":
+        return this.#answer(id, await Promise.race([ctx.receive(NOTE_TYPES), ctx.sleepUntil(Date.now() + action.ms)]));
       case "call":
       case "start": {
-        const { is, job } = action;
+        const { is, job, timeout } = action;
         const { key } = this.#record.open(id.replaceAll(" ", "/"), job, { key: ctx.key, is, id });
         if (is === "start") await ctx.start(KINDS[job.kind], key, job);
-        else Object.assign(facts, await ctx.call(KINDS[job.kind], key, job, { undo: this.#undoOf(id) }));
+        else Object.assign(facts, await ctx.call(KINDS[job.kind], key, job, { undo: this.#undoOf(id), timeout }));
         facts[id] = is;
       }
     }
+  }
+
+  #answer(id: string, note: Note | void): void {
+    this.#facts[id] = note?.type ?? "nothing";
+    if (note === undefined) return;
+    this.#record.dossiers.get(this.#ctx.key)!.seen.add(note.type);
+    this.#ctx.reply(note, id);
   }
 
   #idOf({ name }: Action): string {
@@ -127,7 +155,9 @@ class Interpreter {
   async #step(task: Task): Promise<void> {
     const id = this.#idOf(task);
     const known = { ...this.#facts };
-    const options = { abortOnCancel: task.abortOnCancel, backoff: () => 200 };
+    const tries = task.isRejected && task.failures > 0 ? task.failures : Infinity;
+    const timeout = task.overrunMs === null ? Infinity : timeoutFor(task.ms);
+    const options = { abortOnCancel: task.abortOnCancel, backoff: () => task.backoffMs, tries, timeout };
     this.#facts[id] = await this.#ctx.step(task.name, (step) => {
       this.#record.learn(known);
       return this.#attempt({ id, isUndo: false }, step, () => this.#work(id, task, step));
@@ -139,6 +169,7 @@ class Interpreter {
       this.#attempt({ id, isUndo: true, result }, step, async () => {
         await ask(step.at(Ledgers, LEDGERS[0])).add({ id: `${id} undo` });
         await this.#run.sleep(this.#run.dice.pick([0, 30]));
+        if (step.attempt === 1 && this.#run.dice.chance(0.2)) throw new Error("Flaky");
       });
   }
 
@@ -149,7 +180,6 @@ class Interpreter {
     const attempt: Attempt = { ...about, key, run, began: replicas.tick(), idempotencyKey: step.idempotencyKey };
     const name = `${about.isUndo ? "the undo of " : ""}${about.id} as ${attempt.began} on ${run.name}`;
     attempts.push(attempt);
-    history.count(about.isUndo ? "attempts of undos" : "attempts of steps");
     history.note(key, `starts ${name}`);
     try {
       await work();
@@ -162,7 +192,7 @@ class Interpreter {
   }
 
   /** The steps ignore their signals, so their attempts can overlap. */
-  async #work(id: string, { ms, failures, sends, saves, isRejected }: Task, step: StepContext): Promise<void> {
+  async #work(id: string, { ms, failures, sends, saves, isRejected, overrunMs }: Task, step: StepContext) {
     const isFailing = step.attempt <= failures;
     for (let index = saves ? step.saved as number ?? 0 : 0; index < sends; index++) {
       const ledger = ask(step.at(Ledgers, LEDGERS[(id.length + Math.floor(index / 2)) % LEDGERS.length]!));
@@ -172,8 +202,8 @@ class Interpreter {
       if (saves && index % 2 === 0) await step.save(index + 1);
       await this.#run.sleep(ms / 4);
     }
-    await this.#run.sleep(ms);
-    if (isRejected) throw new Rejection("No");
+    await this.#run.sleep(overrunMs !== null && step.attempt === 1 ? timeoutFor(ms) + overrunMs : ms);
     if (isFailing) throw new Error("Flaky");
+    if (isRejected) throw new Rejection("No");
   }
 }
