@@ -26,7 +26,7 @@ export const LAWS = {
   "a notice follows the messages": "A watcher handles what an actor has sent before the notice of its end.",
   "timers end with their instance": "A timer, a pipe or an attached stream never reaches a later instance.",
   "a cut stream fails": "A reply stream that a stop cuts short does not look complete.",
-  "lookup": "`system.lookup` does not return an actor that has ended.",
+  "lookup": "`system.lookup` does not return an actor that is stopping or has ended.",
   "a shutdown leaves nothing": "After a shutdown, no actor, timer or stream is left.",
 } as const;
 
@@ -40,6 +40,7 @@ export type Law = keyof typeof LAWS;
 export type LocalHistory = History<Law, keyof typeof EXCUSES>;
 
 const ASK_TIMEOUT_MS = 5_000;
+const STOP_TIMEOUT_MS = 5_000;
 
 /** The results after which a message may be handled. */
 const NOT_REFUSED = ["sent", "handled", "unknown", "cancelled", "pipe failed"];
@@ -62,12 +63,12 @@ export class Judge {
   /** Whether the runtime may have given up waiting for a turn. */
   mayBeAbandoned({ instance: { life, abortedAt }, what, beganAt }: Turn): boolean {
     const now = this.#history.now();
-    const { stopTimeout, handlerTimeout = Infinity } = life.blueprint.options;
+    const { stopTimeout = STOP_TIMEOUT_MS, handlerTimeout = Infinity } = life.blueprint.options;
     if (now >= this.shutdownAt + this.#setup.shutdown.timeout) return true;
     let askedAt = Math.min(abortedAt, beganAt + handlerTimeout, this.shutdownAt);
     // A drain aborts the signal only when its time is up, so the stops of all ancestors count too.
     for (let above: Life | undefined = life; above !== undefined; above = above.parent?.life) {
-      if (above.isHurried) return true;
+      if (above.hurriedUntil < Infinity) return true;
       askedAt = Math.min(askedAt, above.stopAskedAt, above.parent?.abortedAt ?? Infinity);
     }
     return now >= (what === "stopped" ? beganAt : askedAt) + stopTimeout;
@@ -85,8 +86,18 @@ export class Judge {
     else if (isOld && what !== "stopped") this.violate("no turn after the end", life, `began ${what} when replaced`);
   }
 
+  turnEnds(turn: Turn): void {
+    const { instance, instance: { life: { blueprint, hurriedUntil }, abortedAt } } = turn;
+    const { stopTimeout = STOP_TIMEOUT_MS } = blueprint.options;
+    instance.hasOverrun ||= this.mayBeAbandoned(turn);
+    instance.isOverdue ||= this.#history.now() > (hurriedUntil < Infinity ? hurriedUntil : abortedAt + stopTimeout);
+  }
+
   /** `listed` are the addresses that the instance's context still lists as children. */
-  stoppedBegins({ life, starts, stops, children }: Instance, listed: readonly object[]): void {
+  stoppedBegins(instance: Instance, listed: readonly object[]): void {
+    const { life, starts, stops, children, isOverdue } = instance;
+    if (isOverdue) this.violate("a stop ends in time", life, "ran stopped after a handler that outlasted the timeout");
+    if (isInTurn(instance)) this.violate("one turn at a time", life, "ran stopped beside an abandoned handler");
     if (stops !== 1 || starts !== 1) this.violate("stopped runs once", life, `has ${starts} starts and ${stops} stops`);
     // `closed` resolves a microtask after the end, but a context stops listing a child immediately.
     if (children.length > 0) this.#history.cover("children end first");
@@ -117,19 +128,19 @@ export class Judge {
     if (orphan) this.violate("children end first", life, `has ended before ${orphan.name}`, orphan);
     const tookMs = this.#history.now() - life.stopAskedAt;
     if (tookMs >= 0) this.#history.cover("a stop ends in time");
-    if (tookMs > this.#stopMsMax(life.blueprint)) {
-      this.violate("a stop ends in time", life, `took ${tookMs} ms to stop`);
-    }
+    const isLate = tookMs > this.#stopMsMax(life.blueprint, life.wasDrained);
+    if (isLate) this.violate("a stop ends in time", life, `took ${tookMs} ms to stop`);
   }
 
   /** After a long quiet time, an idle actor has handled all that it has accepted, and has all its notices. */
   sceneRests(lives: readonly Life[], receipts: readonly Receipt[]): void {
     const living = lives.filter(({ hasEnded }) => !hasEnded);
     // An actor that hangs is not idle, and a `started` hook that hangs holds up the restart of its whole group.
-    if (living.some((life) => [...life.turns].some(({ instance }) => instance === life.instances.at(-1)))) return;
+    if (living.some((life) => [...life.turns].some((turn) => this.#isAwaited(turn)))) return;
     for (const life of living) {
       if (life.latest.size > 0) this.#history.cover("an accepted message is handled");
-      if (life.stopAskedAt < Infinity) this.violate("a stop ends in time", life, "still lives");
+      const isStopping = !life.addr.isAlive || life.instances.at(-1)!.abortedAt < Infinity;
+      if (isStopping || life.stopAskedAt < Infinity) this.violate("a stop ends in time", life, "has not stopped");
       for (const [other, state] of life.watches) {
         if (state !== "owed" || !other.hasEnded) continue;
         const isOldChild = other.parent?.life === life && other.parent !== life.instances.at(-1);
@@ -151,17 +162,23 @@ export class Judge {
     for (const receipt of receipts) this.#judgeReceipt(receipt);
   }
 
+  /** Whether the runtime may still wait for a turn. In a drain, each turn can have a timeout of its own. */
+  #isAwaited(turn: Turn): boolean {
+    return !this.mayBeAbandoned(turn) || this.#history.now() <= turn.beganAt + STOP_TIMEOUT_MS;
+  }
+
   /** Whether an actor has not ended. It may be stopping. */
   #isRunning(life: Life): boolean {
     return life.addr.isAlive || [...life.turns].some((turn) => !this.mayBeAbandoned(turn));
   }
 
   /** The longest time that the stop of an actor may take: its handler, its children in turn, and its hook. */
-  #stopMsMax(blueprint: Blueprint): number {
+  #stopMsMax(blueprint: Blueprint, isDrain: boolean): number {
+    const { stopTimeout = isDrain ? Infinity : STOP_TIMEOUT_MS } = blueprint.options;
     const { actors } = this.#setup;
     const children = actors.filter(({ parent }) => parent === actors.indexOf(blueprint));
-    const childrenMs = children.reduce((sum, child) => sum + this.#stopMsMax(child), 0);
-    return 2 * blueprint.options.stopTimeout + childrenMs;
+    const childrenMs = children.reduce((sum, child) => sum + this.#stopMsMax(child, isDrain), 0);
+    return 2 * stopTimeout + childrenMs;
   }
 
   #judgeHooks(instance: Instance): void {
@@ -169,15 +186,15 @@ export class Judge {
     if (!hasOverrun) this.#history.cover("stopped runs once");
     if (starts > 1) this.violate("stopped runs once", life, "ran started twice in one instance");
     if (stops >= starts) return;
-    const mayBeAbandoned = hasOverrun || [...life.turns].some((turn) => turn.instance === instance);
-    if (mayBeAbandoned) this.#history.excuse("an abandoned instance skips stopped");
+    if (hasOverrun || isInTurn(instance)) this.#history.excuse("an abandoned instance skips stopped");
     else this.violate("stopped runs once", life, "has skipped stopped");
   }
 
   #judgeReceipt({ id, job, to, sentAt, settledAt = Infinity, result, handledCount, deadLetters }: Receipt): void {
     this.#history.count(`${job.way} ${result}`);
     if (result === undefined) return this.violate("every send settles", to, `has left #${id} open`);
-    const timeout = job.way === "write" ? Infinity : job.timeout ?? (job.way === "ask" ? ASK_TIMEOUT_MS : Infinity);
+    const { askTimeout = ASK_TIMEOUT_MS } = this.#setup.system;
+    const timeout = job.way === "write" ? Infinity : job.timeout ?? (job.way === "ask" ? askTimeout : Infinity);
     if (timeout < Infinity) this.#history.cover("every send settles", "timeouts hold");
     if (!NOT_REFUSED.includes(result)) this.#history.cover("not-delivered is true");
     if (result === "handled") this.#history.cover("handled is true");
@@ -191,4 +208,8 @@ export class Judge {
       this.violate("a lost tell is reported", to, `has reported #${id} ${deadLetters.length} times`);
     }
   }
+}
+
+function isInTurn(instance: Instance): boolean {
+  return [...instance.life.turns].some((turn) => turn.instance === instance);
 }

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type SpawnOptions, SupervisorStrategy } from "@cinema/cinema";
+import { type ActorSystemOptions, type SpawnOptions, SupervisorStrategy } from "@cinema/cinema";
 import type { Dice } from "../runner/dice.ts";
 
 /** How a handler or a hook spends its time, and how it ends. */
@@ -14,16 +14,21 @@ export interface Work {
   readonly end?: "throw" | "reject" | "stop" | "late" | "never replies" | "hang" | undefined;
 }
 
+const WATCHES = ["watch", "watch", "unwatch"] as const;
+const SOURCES = ["timer", "interval", "pipe", "attach", "attach short", "reply stream"] as const;
+const ACTS = ["stop", "stop child"] as const;
+
 /** What a handler does with its context before it works. */
-export type Deed = "watch" | "unwatch" | "timer" | "interval" | "attach" | "reply stream" | "pipe" | "stop child";
+export type Deed = (typeof WATCHES | typeof SOURCES | typeof ACTS)[number];
 
 /** A message. Its handler does a deed, works, sends further messages, and ends. */
 export interface Job {
   /** The index of the receiver's blueprint. */
   readonly to: number;
-  readonly way: "ask" | "doSend" | "trySend" | "write";
+  readonly way: "ask" | "tell" | "trySend" | "write";
   readonly isAwaited: boolean;
   readonly timeout?: number | undefined;
+  /** When its signal aborts. At 0, that has happened before the message is sent. */
   readonly abortMs?: number | undefined;
   readonly deed?: Deed | undefined;
   /** The index of the blueprint that the deed concerns. It also scales the deed's delay. */
@@ -38,18 +43,22 @@ export type Options = Omit<SpawnOptions<never>, "mailbox">;
 export interface Blueprint {
   readonly parent: number | undefined;
   readonly strategy: Strategy;
-  readonly options: Options & { readonly stopTimeout: number };
+  readonly options: Options;
   readonly started: Work;
   readonly stopped: Work;
   readonly terminated: Work;
+  /** The work for each message of a timer, a pipe or an attached stream. */
+  readonly tick: Work;
   /** The blueprint whose actor it watches in `started`. */
   readonly watches: number | undefined;
-  /** What it sends in `stopped`. */
+  /** What it tries to do in `stopped`, and what it sends there. */
+  readonly lastDeed: Deed | undefined;
   readonly farewells: readonly Job[];
 }
 
 export interface Setup {
   readonly actors: readonly Blueprint[];
+  readonly system: Pick<ActorSystemOptions, "askTimeout" | "stopOrder">;
   readonly shutdown: { readonly afterMs: number; readonly drain: boolean; readonly timeout: number };
 }
 
@@ -75,24 +84,13 @@ export const STRATEGIES: Record<Strategy, SupervisorStrategy> = {
 /** After this quiet time, the actors have done all that they will ever do. */
 export const REST_MS = 60_000;
 
-const DEEDS: Deed[] = [
-  "watch",
-  "watch",
-  "unwatch",
-  "timer",
-  "interval",
-  "attach",
-  "reply stream",
-  "pipe",
-  "stop child",
-];
-
 /** The choices to which one seed is limited. */
 interface Palette {
   readonly dice: Dice;
   readonly actorCount: number;
   readonly ends: readonly Work["end"][];
   readonly ways: readonly Job["way"][];
+  readonly deeds: readonly Deed[];
 }
 
 export function draw(dice: Dice): { setup: Setup; steps: Step[] } {
@@ -100,7 +98,8 @@ export function draw(dice: Dice): { setup: Setup; steps: Step[] } {
     dice,
     actorCount: 2 + dice.below(5),
     ends: dice.some(["throw", "throw", "reject", "stop", "late", "never replies", "hang"]),
-    ways: dice.some(["ask", "doSend", "doSend", "trySend", "write"]),
+    ways: dice.some(["ask", "ask", "tell", "tell", "trySend", "write"]),
+    deeds: dice.some([...WATCHES, ...SOURCES, ...ACTS]),
   };
   const actors = dice.times(palette.actorCount, (index) => drawBlueprint(palette, index));
   const steps = dice.times(5 + dice.below(25), () => drawStep(palette));
@@ -109,7 +108,8 @@ export function draw(dice: Dice): { setup: Setup; steps: Step[] } {
     drain: dice.chance(0.5),
     timeout: dice.pick([0, 100, 10_000, 10_000]),
   };
-  return { setup: { actors, shutdown }, steps };
+  const system = { ...dice.chance(0.3) && { askTimeout: 400 }, stopOrder: dice.pick(["last-first", "together"]) };
+  return { setup: { actors, system, shutdown }, steps };
 }
 
 /** The step without one of its further messages, its deed, or its special end. */
@@ -131,17 +131,19 @@ function drawBlueprint(palette: Palette, index: number): Blueprint {
     options: {
       capacity: dice.pick([1, 2, 256]),
       maxWaiting: dice.pick([2, 10_000, 10_000]),
-      stopTimeout: dice.pick([2, 30, 300, 5_000, 5_000]),
       children: dice.pick(["one-for-one", "one-for-all", "rest-for-one"]),
       stopOrder: dice.pick(["last-first", "together"]),
+      ...dice.chance(0.7) && { stopTimeout: dice.pick([2, 30, 300, 5_000]) },
       ...dice.chance(0.2) && { handlerTimeout: dice.pick([50, 500]) },
       ...dice.chance(0.15) && { idleTimeout: dice.pick([20, 300]) },
     },
     started: drawWork(palette, 0.05),
     stopped: drawWork(palette, 0.1),
     terminated: drawWork(palette, 0.05),
+    tick: drawWork(palette, 0.1),
     // Each actor tends to watch the next one, whose last messages then fill its mailbox.
     watches: dice.pick([undefined, dice.below(actorCount), (index + 1) % actorCount]),
+    lastDeed: dice.mostly(undefined, 0.15, palette.deeds),
     farewells: dice.times(dice.pick([0, 0, 1, 4]), () => ({ ...drawJob(palette, 0), to: previous })),
   };
 }
@@ -155,14 +157,14 @@ function drawStep(palette: Palette): Step {
 }
 
 function drawJob(palette: Palette, depth: number): Job {
-  const { dice, actorCount, ways } = palette;
+  const { dice, actorCount, ways, deeds } = palette;
   return {
     to: dice.below(actorCount),
     way: dice.pick(ways),
     isAwaited: dice.chance(0.5),
-    timeout: dice.mostly(undefined, 0.25, [0, 5, 50]),
-    abortMs: dice.mostly(undefined, 0.1, [0, 5, 50]),
-    deed: dice.mostly(undefined, 0.4, DEEDS),
+    timeout: dice.mostly(undefined, 0.3, [0, 5, 50, Infinity]),
+    abortMs: dice.mostly(undefined, 0.1, [0, 1, 5, 50]),
+    deed: dice.mostly(undefined, 0.4, deeds),
     other: dice.below(actorCount),
     work: drawWork(palette, 0.2),
     next: depth === 0 ? [] : dice.times(dice.pick([0, 0, 1, 2, 4]), () => drawJob(palette, depth - 1)),

@@ -23,10 +23,11 @@ export class Life {
   readonly mourned: Set<Life> = new Set();
   /** For each lane, the id of the latest message that was handled. */
   readonly latest: Map<object, number> = new Map();
-  /** Whether it was stopped with a timeout that replaces its `stopTimeout`. */
-  isHurried = false;
+  /** When the timeout of a stop ends, which replaces its `stopTimeout`. */
+  hurriedUntil: number = Number.POSITIVE_INFINITY;
   /** When it was first stopped without such a timeout. */
   stopAskedAt: number = Number.POSITIVE_INFINITY;
+  wasDrained = false;
   hasEnded = false;
 
   constructor(name: string, blueprint: Blueprint, parent: Instance | undefined) {
@@ -37,17 +38,23 @@ export class Life {
 }
 
 /** One instance of an actor's class. */
-export interface Instance {
+export class Instance {
   readonly life: Life;
-  readonly children: Life[];
+  readonly children: Life[] = [];
   /** Its attached streams and reply streams that are still open. */
-  readonly openStreams: Set<object>;
-  starts: number;
-  stops: number;
+  readonly openStreams: Set<object> = new Set();
+  starts = 0;
+  stops = 0;
   /** When a stop or a restart has aborted its signal. */
-  abortedAt: number;
+  abortedAt: number = Number.POSITIVE_INFINITY;
   /** Whether one of its turns has ended so late that it may have been abandoned. */
-  hasOverrun: boolean;
+  hasOverrun = false;
+  /** Whether one has ended so late that it must have been abandoned. */
+  isOverdue = false;
+
+  constructor(life: Life) {
+    this.life = life;
+  }
 }
 
 /** One call of a handler or a hook. */
@@ -70,7 +77,7 @@ export interface Receipt {
   readonly isFromLiving: boolean;
   readonly deadLetters: string[];
   handledCount: number;
-  /** The result of a tell, the outcome of an ask, "cancelled" or "pipe failed". */
+  /** The result of a tell, the outcome of an ask, "closed", "cancelled" or "pipe failed". */
   result?: string;
   settledAt?: number;
 }

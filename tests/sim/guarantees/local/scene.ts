@@ -1,4 +1,4 @@
-import { ActorSystem, type AddrOf, MessageError, Rejection } from "@cinema/cinema";
+import { ActorSystem, type AddrOf, ask, MailboxClosedError, MessageError, Rejection, tell } from "@cinema/cinema";
 import { ManualClock } from "@cinema/cinema/testing";
 import { countingClock } from "../world/counting_clock.ts";
 import { Judge, type LocalHistory } from "./laws.ts";
@@ -23,11 +23,13 @@ export class Scene {
   readonly #setup: Setup;
   readonly #clock = new ManualClock();
   readonly #systemClock = countingClock(this.#clock);
-  readonly #system = new ActorSystem({ clock: this.#systemClock, onUnobservedFailure: () => "Plans fail on purpose" });
+  readonly #system: ActorSystem;
   #openReaders = 0;
 
   constructor(setup: Setup, history: LocalHistory) {
     this.#setup = setup;
+    const onUnobservedFailure = () => "Plans fail on purpose";
+    this.#system = new ActorSystem({ ...setup.system, clock: this.#systemClock, onUnobservedFailure });
     this.history = history;
     this.judge = new Judge(setup, history);
     history.now = () => this.#clock.now();
@@ -77,9 +79,10 @@ export class Scene {
     const turn = { instance, what, beganAt: this.#clock.now() };
     this.history.note(life.name, `begins ${what}`);
     this.judge.turnBegins(instance, what);
+    this.#checkLookup(life);
     life.turns.add(turn);
     return () => {
-      if (this.judge.mayBeAbandoned(turn)) instance.hasOverrun = true;
+      this.judge.turnEnds(turn);
       life.turns.delete(turn);
       if (this.#clock.now() > turn.beganAt) this.history.note(life.name, `finishes ${what}`);
     };
@@ -116,20 +119,24 @@ export class Scene {
     receipt.result = await this.#deliver(receipt).catch(resultOf);
     receipt.settledAt = this.#clock.now();
     this.history.note(to.name, `has made #${receipt.id} ${receipt.result}`);
+    // A restart fails the asks of the children that it stops, so the senders that have a parent are not judged.
+    if (receipt.result !== "closed" || !to.addr.isAlive || from?.parent !== undefined) return;
+    this.judge.violate("an accepted message is handled", to, `lives, and has turned #${receipt.id} away`);
   }
 
   async #deliver({ id, job: { way, timeout, abortMs }, to: { addr } }: Receipt): Promise<string> {
     const message = { type: "job", id } as const;
     const abort = new AbortController();
-    if (abortMs !== undefined) this.sleep(abortMs).then(() => abort.abort());
+    if (abortMs === 0) abort.abort();
+    else if (abortMs !== undefined) this.sleep(abortMs).then(() => abort.abort());
     const options = { timeout, signal: abortMs === undefined ? undefined : abort.signal };
     switch (way) {
       case "trySend":
         return addr.trySend(message);
-      case "doSend":
-        return await addr.doSend(message, options);
+      case "tell":
+        return await tell(addr).job({ id }, options);
       case "ask":
-        return await addr.send(message, options).then(() => "handled");
+        return await ask(addr).job({ id }, options).then(() => "handled");
       case "write":
         return await ReadableStream.from([message]).pipeTo(addr.writable()).then(() => "sent", () => "pipe failed");
     }
@@ -140,7 +147,8 @@ export class Scene {
     if (life === undefined) return;
     this.history.note("", `stop ${life.name} ${JSON.stringify({ drain, timeout })}`);
     this.history.count("fault stop");
-    if (timeout !== undefined) life.isHurried = true;
+    life.wasDrained ||= drain;
+    if (timeout !== undefined) life.hurriedUntil = Math.min(life.hurriedUntil, this.#clock.now() + timeout);
     else life.stopAskedAt = Math.min(life.stopAskedAt, this.#clock.now());
     this.#system.stop(life.addr, { drain, timeout });
   }
@@ -149,9 +157,14 @@ export class Scene {
     this.history.note(life.name, `has ended: ${reason}`);
     this.history.count(`ended ${reason}`);
     life.hasEnded = true;
-    this.history.cover("lookup");
-    if (this.#system.lookup(life.name, Subject)) this.judge.violate("lookup", life, "is found after its end");
+    this.#checkLookup(life);
     this.judge.actorEnds(life);
+  }
+
+  #checkLookup(life: Life): void {
+    if (life.addr.isAlive) return;
+    this.history.cover("lookup");
+    if (this.#system.lookup(life.name, Subject)) this.judge.violate("lookup", life, "is found after its stop");
   }
 
   async #recordDeadLetters(): Promise<void> {
@@ -191,5 +204,6 @@ export class Scene {
 
 function resultOf(error: unknown): string {
   if (error instanceof Rejection) return "handled";
+  if (error instanceof MailboxClosedError) return "closed";
   return error instanceof MessageError ? error.outcome : "cancelled";
 }

@@ -1,6 +1,7 @@
 import { type ContextOf, LateReply, MethodActor, Rejection, replyStream, type Terminated } from "@cinema/cinema";
+import { never } from "../../../../src/durable/workflow/code/replay.ts";
 import type { Job, Work } from "./plan.ts";
-import type { Instance, Life } from "./records.ts";
+import { Instance, type Life } from "./records.ts";
 import type { Scene } from "./scene.ts";
 
 type Context = ContextOf<Subject>;
@@ -15,15 +16,7 @@ export class Subject extends MethodActor {
     super();
     this.#scene = scene;
     this.#life = life;
-    this.#instance = {
-      life,
-      children: [],
-      openStreams: new Set(),
-      starts: 0,
-      stops: 0,
-      abortedAt: Infinity,
-      hasOverrun: false,
-    };
+    this.#instance = new Instance(life);
     life.instances.push(this.#instance);
   }
 
@@ -32,14 +25,15 @@ export class Subject extends MethodActor {
     this.#instance.starts++;
     ctx.signal.addEventListener("abort", () => this.#instance.abortedAt = this.#scene.history.now());
     this.#scene.spawnBelow(this.#instance, (factory, options) => ctx.spawnChild(factory, options));
-    if (watches !== undefined) this.#watch(this.#scene.current[watches], ctx);
+    if (watches !== undefined) this.#setWatch("watch", this.#scene.current[watches], ctx);
     return this.#turn("started", { work: started, next: [] }, ctx) as Promise<void> | void;
   }
 
   override stopped(ctx: Context): Promise<void> | void {
-    const { stopped, farewells } = this.#life.blueprint;
+    const { stopped, lastDeed, farewells } = this.#life.blueprint;
     this.#instance.stops++;
     this.#scene.judge.stoppedBegins(this.#instance, ctx.children);
+    this.#doDeed({ deed: lastDeed, other: 1 }, ctx);
     return this.#turn("stopped", { work: stopped, next: farewells }, ctx) as Promise<void> | void;
   }
 
@@ -65,19 +59,19 @@ export class Subject extends MethodActor {
   tick({ owner }: { owner: Instance }, ctx: Context): unknown {
     this.#scene.history.cover("timers end with their instance");
     if (owner !== this.#instance) this.#scene.judge.violate("timers end with their instance", owner.life, "got a tick");
-    return this.#turn("tick", { work: { ms: 0, isDeaf: false }, next: [] }, ctx);
+    return this.#turn("tick", { work: this.#life.blueprint.tick, next: [] }, ctx);
   }
 
-  #doDeed({ deed, other: index }: Job, ctx: Context): void {
+  #doDeed({ deed, other: index }: Pick<Job, "deed" | "other">, ctx: Context): void {
     if (deed === undefined) return;
     const other = this.#scene.current[index];
     const tick = { type: "tick", owner: this.#instance } as const;
+    const onTick = () => this.tick(tick, ctx);
     this.#scene.history.count(`deed ${deed}`);
     switch (deed) {
       case "watch":
-        return this.#watch(other, ctx);
       case "unwatch":
-        return this.#unwatch(other, ctx);
+        return this.#setWatch(deed, other, ctx);
       case "timer":
         return void ctx.runLater(index * 150, tick);
       case "interval":
@@ -85,28 +79,26 @@ export class Subject extends MethodActor {
       case "pipe":
         return void ctx.pipeToSelf(this.#scene.sleep(index * 30), () => tick);
       case "attach":
-        return void ctx.addStream(this.#endlessSource(index * 10), { item: () => this.tick(tick, ctx) });
+        return void ctx.addStream(this.#endlessSource(index * 10), { item: onTick });
+      case "attach short": {
+        const items = this.#generate(() => index % 2 === 0 && Promise.reject(new Error("A broken source")));
+        return void ctx.addStream(items, { item: onTick, finished: onTick, failed: onTick });
+      }
+      case "stop":
+        return ctx.stop();
       case "reply stream":
-        return void this.#scene.readEndless(this.#endlessReply(ctx), this.#life);
+        return void this.#scene.readEndless(replyStream(ctx, (end) => this.#generate(() => aborted(end))), this.#life);
       case "stop child":
         if (other !== undefined && ctx.children.includes(other.addr)) ctx.stopChild(other.addr);
     }
   }
 
-  #watch(other: Life | undefined, ctx: Context): void {
+  #setWatch(deed: "watch" | "unwatch", other: Life | undefined, ctx: Context): void {
     const life = this.#life;
     if (other === undefined || other === life || life.watches.get(other) === "told") return;
-    this.#scene.history.note(life.name, `watches ${other.name}`);
-    ctx.watch(other.addr);
-    life.watches.set(other, "owed");
-  }
-
-  #unwatch(other: Life | undefined, ctx: Context): void {
-    const life = this.#life;
-    if (other === undefined || other === life) return;
-    this.#scene.history.note(life.name, `unwatches ${other.name}`);
-    ctx.unwatch(other.addr);
-    if (life.watches.get(other) !== "told") life.watches.set(other, "unwatched");
+    this.#scene.history.note(life.name, `calls ${deed} for ${other.name}`);
+    ctx[deed](other.addr);
+    life.watches.set(other, deed === "watch" ? "owed" : "unwatched");
   }
 
   /** A stream of three items, which then stays open until it is cancelled. */
@@ -114,28 +106,25 @@ export class Subject extends MethodActor {
     const { openStreams } = this.#instance;
     const token = {};
     let count = 0;
-    openStreams.add(token);
     return new ReadableStream<number>({
       pull: async (controller) => {
-        await (count < 3 ? this.#scene.sleep(gapMs) : forever());
+        openStreams.add(token);
+        await (count < 3 ? this.#scene.sleep(gapMs) : never());
         if (openStreams.has(token)) controller.enqueue(count++);
       },
       cancel: () => void openStreams.delete(token),
-    });
+    }, { highWaterMark: 0 });
   }
 
-  /** A reply stream of one item, whose generator then waits for its signal. */
-  #endlessReply(ctx: Context): ReadableStream<number> {
-    const { openStreams } = this.#instance;
-    return replyStream(ctx, async function* (signal) {
-      openStreams.add(signal);
-      try {
-        yield 1;
-        if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
-      } finally {
-        openStreams.delete(signal);
-      }
-    });
+  /** A generator of one item, which then awaits `end`. */
+  async *#generate(end: () => unknown): AsyncGenerator<number> {
+    this.#instance.openStreams.add(end);
+    try {
+      yield 1;
+      await end();
+    } finally {
+      this.#instance.openStreams.delete(end);
+    }
   }
 
   /** Runs a handler or a hook. It is synchronous unless it takes time or awaits a send. */
@@ -144,9 +133,8 @@ export class Subject extends MethodActor {
     if (work.ms > 0 || work.end === "hang" || next.some(({ isAwaited }) => isAwaited)) {
       // The signal of a `stopped` hook is aborted from the start.
       const isDeaf = work.isDeaf || what === "stopped";
-      return this.#work({ work: { ...work, isDeaf }, next }, ctx).finally(finish).then(() =>
-        this.#end(what, work, ctx)
-      );
+      const working = this.#work({ work: { ...work, isDeaf }, next }, ctx);
+      return working.finally(finish).then(() => this.#end(what, work, ctx));
     }
     for (const job of next) this.#scene.send(job, this.#life);
     finish();
@@ -161,7 +149,7 @@ export class Subject extends MethodActor {
     }
     if (work.end !== "hang") return;
     this.#scene.history.count("fault hang");
-    await forever();
+    await never();
   }
 
   #end(what: string, { end }: Work, ctx: Context): unknown {
@@ -171,13 +159,13 @@ export class Subject extends MethodActor {
     const hasSender = what.startsWith("#");
     if (!hasSender) return undefined;
     if (end === "reject") throw new Rejection("No");
-    if (end !== "late" && end !== "never replies") return "done";
+    if (end !== "late" && end !== "never replies") return undefined;
     const reply = new LateReply<string>();
     if (end === "late") this.#scene.sleep(30).then(() => reply.resolve("done"));
     return reply;
   }
 }
 
-function forever(): Promise<never> {
-  return new Promise(() => {});
+async function aborted(signal: AbortSignal): Promise<void> {
+  if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
 }
