@@ -1,12 +1,12 @@
 import { MethodActor } from "@cinema/cinema";
 import type { Checker, Plan } from "../runner/checker.ts";
-import { FAULTS } from "../world/faults.ts";
-import { Fleet, FLEET_LAWS, follow } from "../world/fleet.ts";
+import { type Fault, FAULTS } from "../world/faults.ts";
+import { Fleet, FLEET_LAWS } from "../world/fleet.ts";
 import type { Run, Workload } from "../world/run.ts";
 import type { FleetSetup } from "../world/setup.ts";
-import { EXCUSES, judgeDetection, judgeDown, judgeTraffic, LAWS, type MembersHistory } from "./laws.ts";
+import { EXCUSES, judgeDetection, judgeEvents, judgeTraffic, LAWS, type MembersHistory } from "./laws.ts";
 import { Names } from "./names.ts";
-import { type Backlog, draw, NAMES, type Step } from "./plan.ts";
+import { type Backlog, draw, type Step } from "./plan.ts";
 
 /** Checks members and names on whole nodes, with their connections, while nodes compute, leave, die and return. */
 export const members: Checker<FleetSetup, Step> = {
@@ -16,27 +16,7 @@ export const members: Checker<FleetSetup, Step> = {
   faults: [...FAULTS, "backlog"],
   lawsOfFaults: ["the dead are declared down"],
   seeds: {
-    gate: [
-      5000,
-      5002,
-      5005,
-      5022,
-      5032,
-      5037,
-      5051,
-      5078,
-      5081,
-      5094,
-      5096,
-      5100,
-      5108,
-      5110,
-      5121,
-      5123,
-      5132,
-      5137,
-      5147,
-    ],
+    gate: [5000, 5002, 5005, 5022, 5032, 5037, 5051, 5078, 5081, 5096, 5108, 5110, 5123, 5132, 5137, 5147, 6018, 6033],
     faultless: [1],
     slow: 300,
     found: {
@@ -62,6 +42,7 @@ class Scene implements Workload {
   readonly #history: MembersHistory;
   readonly #fleet: Fleet;
   readonly #names: Names;
+  readonly #lastChecks: Map<Run, () => void> = new Map();
 
   constructor({ seed, setup, steps }: Plan<FleetSetup, Step>, history: MembersHistory) {
     this.#steps = steps;
@@ -73,27 +54,21 @@ class Scene implements Workload {
   async play(): Promise<void> {
     const fleet = this.#fleet;
     for (const step of this.#steps) {
-      if ("name" in step) fleet.inProcess(step.at, step.host, (run) => this.#names.change(run, step));
-      else if (step.kind === "backlog") fleet.inProcess(step.at, step.host, (run) => this.#startBacklog(run, step));
-      else fleet.at(step.at, () => fleet.inject(step));
+      if (isFault(step)) fleet.at(step.at, () => fleet.inject(step));
+      else fleet.inProcess(step.at, step.host, (run) => run.state === "up" && this.#act(run, step));
     }
     await fleet.play();
     await fleet.advance(SPREAD_MS);
     const hit = fleet.troubles.filter(({ kind }) => ["kill", "pause", "partition", "forget"].includes(kind));
     const isHealthy = ({ host }: Run) => !hit.some(({ hosts }) => hosts.includes(host));
     if (fleet.living.some(isHealthy)) this.#history.cover("a healthy node is not down");
-    for (const name of NAMES) await this.#names.judge(fleet, name);
+    for (const run of fleet.living) this.#lastChecks.get(run)!();
+    await this.#names.judge(fleet);
     await fleet.close();
   }
 
   started(run: Run): void {
-    follow(run.node.events, (event) => {
-      this.#history.count(`event ${event.kind}`);
-      if (event.kind === "name-lost") this.#history.note(event.name, `is lost by ${run.name} to ${event.winner}`);
-      if ("member" in event) this.#history.note(event.member.id, `is ${event.kind} for ${run.name}`);
-      if (event.kind === "left") this.#history.cover("a leaver has not failed");
-      if (event.kind === "down") judgeDown(this.#fleet, this.#history, run, event.member.id);
-    });
+    this.#lastChecks.set(run, judgeEvents(this.#fleet, this.#history, run));
   }
 
   look(): void {
@@ -101,8 +76,14 @@ class Scene implements Workload {
     judgeDetection(this.#fleet, this.#history);
   }
 
+  #act(run: Run, step: Exclude<Step, Fault>): void {
+    if (step.kind === "backlog") return this.#startBacklog(run, step);
+    if (step.kind === "crowd") return this.#names.setCrowd(run, step);
+    if (step.kind !== "forget members") return this.#names.play(run, step);
+    for (const { id, status } of run.node.members) if (status === "down" || status === "left") run.node.forget(id);
+  }
+
   #startBacklog(run: Run, backlog: Backlog): void {
-    if (run.state !== "up") return;
     const { sim } = this.#fleet;
     const { ms, count } = backlog;
     this.#history.note("", JSON.stringify(backlog));
@@ -115,4 +96,8 @@ class Scene implements Workload {
     const waitMs = Math.max(0, ...earlier.map(({ to }) => to - sim.now));
     this.#fleet.trouble("block", [run.host], waitMs + count * ms);
   }
+}
+
+function isFault(step: Step): step is Fault {
+  return FAULTS.some((kind) => kind === step.kind);
 }

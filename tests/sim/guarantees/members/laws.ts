@@ -4,7 +4,7 @@
  */
 
 import type { History } from "../runner/history.ts";
-import type { Fleet, Trouble } from "../world/fleet.ts";
+import { type Fleet, follow, type Trouble } from "../world/fleet.ts";
 import type { Run } from "../world/run.ts";
 
 export const LAWS = {
@@ -12,7 +12,7 @@ export const LAWS = {
   "the dead are declared down": "Once the faults are over, every node declares a killed member down in time.",
   "a healthy node is not down":
     "A node is declared down only if it was killed, paused or cut off, however busy any is.",
-  "a leaver has not failed": "A node that leaves is not reported as down.",
+  "a leaver has not failed": "A node that leaves is reported as left, and not as down.",
   "gossip stays small": "The nodes do not answer each other without end.",
 } as const;
 
@@ -41,8 +41,32 @@ const HARMLESS_MS = 1_000;
 /** A connection among a few nodes with a few names carries far less. */
 const BYTES_MAX = 1_000_000;
 
+/** Judges the events of a process. The result checks that they have reported the end of each process that they show. */
+export function judgeEvents(fleet: Fleet, history: MembersHistory, observer: Run): () => void {
+  // For each host that the events show as alive, its process at that time.
+  const alive = new Map<string, Run>();
+  follow(observer.node.events, (event) => {
+    if (!("member" in event)) return;
+    const { kind, member: { id } } = event;
+    const runs = fleet.runs.filter(({ host }) => host === id);
+    history.note(id, `is ${kind} for ${observer.name}`);
+    if (kind === "down" || kind === "left") alive.delete(id);
+    else if (!alive.has(id)) alive.set(id, runs.at(-1)!);
+    if (kind === "down") judgeDown(fleet, history, observer, id);
+    if (kind !== "left") return;
+    if (runs.some(({ leavesAt }) => leavesAt < Infinity)) history.cover("a leaver has not failed");
+    else history.violate("the dead are declared down", `${observer.name} has reported ${id} as left`, id);
+  });
+  return () => {
+    for (const { name, host, state } of alive.values()) {
+      const law = state === "left" ? "a leaver has not failed" : "the dead are declared down";
+      if (state !== "up") history.violate(law, `${observer.name} has never reported the end of ${name}`, host);
+    }
+  };
+}
+
 /** Judges the report of `observer` that `host` is down. */
-export function judgeDown(fleet: Fleet, history: MembersHistory, observer: Run, host: string): void {
+function judgeDown(fleet: Fleet, history: MembersHistory, observer: Run, host: string): void {
   const { now } = fleet.sim;
   const runs = fleet.runs.filter((run) => run.host === host);
   const recent = fleet.troublesIn(now - AFTERMATH_MS, now, [host]);
@@ -63,10 +87,13 @@ export function judgeDown(fleet: Fleet, history: MembersHistory, observer: Run, 
   const leaver = runs.findLast(({ leavesAt }) => leavesAt <= now && leavesAt > now - AFTERMATH_MS);
   if (leaver === undefined) return history.violate("a healthy node is not down", text, ...about);
   const mayHaveMissed = fleet.troublesBetween(leaver.leavesAt, now, observer.host, host)
-    .some((trouble) => ["forget", "partition"].includes(trouble.kind) || isLongPause(trouble, observer.host));
+    .some((trouble) => ["forget", "partition", "stall"].includes(trouble.kind) || isLongPause(trouble, observer.host));
   if (mayHaveMissed) return history.excuse("an observer misses a leave");
+  // The only nodes that know the earlier identity may be busy or paused, and so tell the restarted one late.
+  const isNewsLate = fleet.troublesIn(now - GOSSIP_MS, now).some(({ kind }) => kind === "block" || kind === "pause");
+  const since = now - (isNewsLate ? AFTERMATH_MS : GOSSIP_MS);
   const areBothStarting = [observer.host, host]
-    .every((one) => fleet.troublesIn(now - GOSSIP_MS, now, [one]).some(({ kind }) => kind === "start"));
+    .every((one) => fleet.troublesIn(since, now, [one]).some(({ kind }) => kind === "start"));
   // The manual's remedy is to look the member up before acting on the event.
   const isUpAgain = observer.node.members.some(({ id, status }) => id === host && status === "up");
   if (areBothStarting && isUpAgain) return history.excuse("a joining node sees two identities of a restarted one");
