@@ -220,6 +220,7 @@ class RandomHistory implements Disposable {
     const nodes = [...this.#nodes.values()];
     const actorsOf = (key: string) => nodes.flatMap(({ running }) => [...running]).filter((one) => one.key === key);
     const replies = this.#replies.filter(({ sentAt }) => sentAt >= agreedAt + ROUTED_MS);
+    const host = nodes.find(({ node }) => node.id.startsWith("host"))!;
     const problems: string[] = [];
     await this.#sim.run(Promise.all(KEYS.map(async (key) => {
       if (SINGLETONS.includes(key) && actorsOf(key).length === 0) problems.push(`${key} runs nowhere`);
@@ -228,7 +229,8 @@ class RandomHistory implements Disposable {
       if (this.#releases.allowsSecondActors) return;
       for (const reply of replies) if (reply.key === key) reached.add(reply.actor);
       if (reached.size > 1) problems.push(`calls to ${key} reach ${[...reached]}`);
-      if (actorsOf(key).length > 1) problems.push(`${key} has ${actorsOf(key).length} actors`);
+      if (actorsOf(key).length > 1) problems.push(`${key} has several actors`);
+      if (!await host.finds(key)) problems.push(`${key} is not found`);
     })));
     assertEquals(problems, [], this.#story);
   }

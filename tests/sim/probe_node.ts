@@ -17,7 +17,8 @@ export async function libraryAt(root: URL): Promise<Library> {
   return Object.assign({}, ...await Promise.all(entries));
 }
 
-function numbered(prefix: string, length: number): string[] {
+/** Keys such as `"slow0"`. */
+export function numbered(prefix: string, length: number): string[] {
   return Array.from({ length }, (_, n) => `${prefix}${n}`);
 }
 
@@ -42,6 +43,8 @@ export interface ProbeNode {
   host(): void;
   /** Returns the identity of the actor that this node reaches for a key. */
   identify(key: string): Promise<string>;
+  /** Whether both `locate` and `running` find a key. */
+  finds(key: string): Promise<boolean>;
 }
 
 export async function openProbeNode(library: Library, process: SimulatedProcess): Promise<ProbeNode> {
@@ -92,5 +95,8 @@ export async function openProbeNode(library: Library, process: SimulatedProcess)
     join,
     host: () => entities.hostInMemory(Probes, (key) => new Probe(key), { always: SINGLETONS }),
     identify: (key) => ask(entities.at(Probes, key)).identify({}, { timeout: 8_000 }),
+    finds: async (key) =>
+      await entities.locate(Probes, key) !== undefined &&
+      !(await entities.running(Probes, { prefix: key }).next()).done,
   };
 }

@@ -11,8 +11,8 @@
  * @module
  */
 
-import { type Fleet, FRONT, SEED } from "./fleet.ts";
-import type { Scene } from "./scene.ts";
+import { type Fleet, SEED } from "./fleet.ts";
+import { FRONT, type Scene } from "./scene.ts";
 import type { Workload } from "./workload.ts";
 
 const NODES_MAX = 7;
@@ -123,8 +123,8 @@ export class Disturbances {
     if (this.#fleet.hosts.length < 2) return;
     this.#workload.lives.recordKill();
     victim.wasKilled = true;
-    this.#fleet.end(victim, { isFast: this.#scene.chance(0.7) });
-    if (this.#scene.chance(0.5)) await this.#fleet.start(victim.id);
+    this.#fleet.end(victim, { isFast: this.#scene.random.chance(0.7) });
+    if (this.#scene.random.chance(0.5)) await this.#fleet.start(victim.id);
   }
 
   #slowDown(delayMaxMs: number): void {
@@ -149,7 +149,7 @@ export class Disturbances {
     const { random, sim, hasStore } = this.#scene;
     const to = targets.filter((id) => !from.includes(id));
     const ms = random.pick([1_500, 8_000, 20_000]);
-    const isOneWay = this.#scene.chance(0.2);
+    const isOneWay = this.#scene.random.chance(0.2);
     const untilMs = sim.now + ms;
     this.#scene.note(`${from} cannot reach ${to} for ${ms} ms${isOneWay ? ", in one direction" : ""}`);
     this.#outages.push({ untilMs, heal: sim.partition(from, to, { isOneWay }).heal });

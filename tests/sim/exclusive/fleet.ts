@@ -7,11 +7,8 @@ import { ActorSystem } from "../../../mod.ts";
 import { ClusterNode } from "../../../cluster/mod.ts";
 import type { SimulatedProcess } from "../../../cluster/testing/mod.ts";
 import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
-import type { Incarnation, Scene } from "./scene.ts";
+import { FRONT, type Incarnation, type Scene } from "./scene.ts";
 import type { Workload } from "./workload.ts";
-
-/** The id of the one node that sends messages, but hosts nothing. */
-export const FRONT = "front";
 
 /** The id of the host through which all nodes join, in a history with a single seed node. */
 export const SEED = "seed";

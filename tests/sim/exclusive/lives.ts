@@ -70,7 +70,7 @@ export class Lives {
     const isUnaware = host.wasApart && this.#scene.wasDividedSince(this.#scene.sim.now);
     if (isUnaware && state === undefined) this.#scene.splitShardOf(key);
     this.#scene.note(`${nameOf(life)} starts ${state ? `with the list of actor ${state.lifeId}` : "afresh"}`);
-    for (const other of this.#scene.isShardSplit(key) ? [] : this.living(key)) {
+    for (const other of this.#scene.isShardSplit(key) || this.#scene.option === "no option" ? [] : this.living(key)) {
       if (!other.host.wasAway && !host.wasAway) this.#scene.report(`${nameOf(life)} started beside ${nameOf(other)}`);
     }
     if (state !== undefined) this.#inherit(life, this.#all[state.lifeId]!, previous!);

@@ -6,7 +6,10 @@
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { SHARDS_IN_MEMORY } from "../../../src/durable/sharding/limits.ts";
 import { shardOf } from "../../../src/durable/store/shard_of.ts";
-import { Seeded } from "../../support/seeded.ts";
+import { Dice } from "../guarantees/runner/dice.ts";
+
+/** The id of the one node that sends messages, but hosts nothing. */
+export const FRONT = "front";
 
 /** Each level adds faults to the one before it. `disturbances.ts` lists them. */
 const LEVELS = ["planned", "kills", "partitions"] as const;
@@ -33,12 +36,14 @@ export interface Incarnation {
 /** The settings and the records of the history that a seed stands for. */
 export class Scene {
   readonly sim: Simulation;
-  readonly random: Seeded;
+  readonly random: Dice;
   readonly level: typeof LEVELS[number];
   readonly hasStore: boolean;
-  readonly option: "exclusive" | "handover";
+  readonly option: "exclusive" | "handover" | "no option";
   /** Whether all nodes join through one host, which starts alone whenever it restarts. */
   readonly hasSingleSeed: boolean;
+  /** Whether hundreds of keys get one message at the start. */
+  readonly hasCrowd: boolean;
   readonly violations: string[] = [];
   readonly trace: string[] = [];
   /** Whether a running node has been away, or may have lost its lease. From then on, fewer guarantees hold. */
@@ -52,11 +57,12 @@ export class Scene {
   constructor(seed: number) {
     this.sim = new Simulation({ seed });
     // The simulation draws from `seed` itself, so the history needs another sequence.
-    this.random = new Seeded(seed * 7_919 + 1);
+    this.random = new Dice(seed * 7_919 + 1);
     this.level = LEVELS[seed % LEVELS.length]!;
     this.hasStore = seed % 2 === 0;
-    this.option = seed % 7 === 0 ? "exclusive" : "handover";
+    this.option = seed % 7 === 0 ? "exclusive" : seed % 10 === 0 ? "no option" : "handover";
     this.hasSingleSeed = seed % 5 === 3;
+    this.hasCrowd = seed % 6 === 0;
     this.note(`The level is "${this.level}", with ${this.option} and ${this.hasStore ? "a" : "no"} store`);
     if (this.hasSingleSeed) this.note("The cluster has a single seed node");
   }
@@ -85,11 +91,6 @@ export class Scene {
   /** Whether a key has had a split, of the whole cluster or of its shard. */
   isSplit(key: string): boolean {
     return this.hasSplit || this.isShardSplit(key);
-  }
-
-  /** Returns `true` with the given probability. */
-  chance(probability: number): boolean {
-    return this.random.next() < probability;
   }
 
   /** Adds a line to the trace. */

@@ -4,12 +4,12 @@
  * - Until a split, a key that runs throughout a call is found, even if its state moves meanwhile. A restart of
  *   a single seed node suspends this for a moment.
  * - A listing is in order, and so names no key twice.
- * - A key that never got a message is not found, and a call fails only with a `MessageError`.
+ * - A key that never got a message is not found. A call fails only with a `MessageError`, which says why.
  *
  * @module
  */
 
-import { MessageError } from "../../../mod.ts";
+import { AskTimeoutError, MessageError } from "../../../mod.ts";
 import type { Life, Lives } from "./lives.ts";
 import type { Incarnation, Scene } from "./scene.ts";
 
@@ -40,7 +40,8 @@ export class Searches {
     const call = `the search of ${caller.id} from ${startedAtMs.toFixed(0)} ms`;
     const before = wanted.flatMap((key) => this.#lives.latest(key) ?? []);
     const found = await search().catch((error) => {
-      if (!(error instanceof MessageError)) scene.report(`${call} failed with ${error}`);
+      const isVague = error instanceof AskTimeoutError && !/the node \w|the store|no node hosts/.test(error.message);
+      if (isVague || !(error instanceof MessageError)) scene.report(`${call} failed with ${error}`);
     });
     if (found === undefined) return;
     this.answered++;

@@ -4,9 +4,10 @@
  */
 
 import { ask, type ContextOf, MethodActor, SupervisorStrategy, tell } from "../../../mod.ts";
-import { type Entities, entity } from "../../../src/durable/mod.ts";
+import { type Entities, entity, type KeysOptions } from "../../../src/durable/mod.ts";
+import { numbered } from "../probe_node.ts";
 import { type Life, type ListState, Lives } from "./lives.ts";
-import type { Incarnation, Scene } from "./scene.ts";
+import { FRONT, type Incarnation, type Scene } from "./scene.ts";
 import { Searches } from "./searches.ts";
 import { Writes } from "./writes.ts";
 
@@ -16,15 +17,13 @@ const STRATEGIES = [SupervisorStrategy.stop, SupervisorStrategy.restart(1_000, 1
 const SINGLETON = "singleton";
 const STEADY_KEYS = [...numbered("steady", 7), SINGLETON];
 /** The keys whose actors are also asked to stop themselves or to fail. */
-const UNSTABLE_KEYS = numbered("unstable", 4);
+export const UNSTABLE_KEYS: readonly string[] = numbered("unstable", 4);
 /** The keys that get so few messages that their actors become idle. */
 const RARE_KEYS = numbered("rare", 6);
 const ALL_KEYS = [...STEADY_KEYS, ...UNSTABLE_KEYS, ...RARE_KEYS];
+/** So many long keys take several pages, both in a listing and in a move. */
+const CROWD_KEYS = numbered("crowd", 400).map((key) => key.padEnd(1_000, "."));
 const WEIGHTED_KEYS = [STEADY_KEYS, STEADY_KEYS, STEADY_KEYS, UNSTABLE_KEYS, UNSTABLE_KEYS, RARE_KEYS];
-
-function numbered(prefix: string, length: number): string[] {
-  return Array.from({ length }, (_, index) => `${prefix}-${index}`);
-}
 
 /** A list of the ids of writes. Its hooks take a random time. */
 class List extends MethodActor {
@@ -41,7 +40,7 @@ class List extends MethodActor {
 
   override async started(): Promise<void> {
     const { scene } = this.#workload;
-    if (scene.chance(0.3)) await this.life.host.sleep(scene.random.pick([5, 150]));
+    if (scene.random.chance(0.3)) await this.life.host.sleep(scene.random.pick([5, 150]));
   }
 
   async append({ id, workMs }: { id: number; workMs: number }): Promise<void> {
@@ -71,16 +70,12 @@ class List extends MethodActor {
     // The test does not read `ctx.stopReason`, because a wrong reason would then excuse a lost state.
     const isIdle = Math.ceil(scene.sim.now - this.#usedAtMs) >= IDLE_TIMEOUT_MS && this.life.key !== SINGLETON;
     if (isIdle) this.life.cause ??= "idle";
-    if (scene.chance(0.7)) await this.life.host.sleep(scene.random.pick([2, 40, 300, 1_400]));
+    if (scene.random.chance(0.7)) await this.life.host.sleep(scene.random.pick([2, 40, 300, 1_400]));
     lives.end(this.life);
   }
 }
 
 const Lists = entity<List>("list");
-
-function handover({ life }: List): ListState {
-  return { lifeId: life.id, list: life.list };
-}
 
 /** The code that the nodes of a history run, and its records. */
 export class Workload {
@@ -100,17 +95,23 @@ export class Workload {
   }
 
   host(host: Incarnation, entities: Entities): void {
+    const handover = ({ life }: List): ListState => ({ lifeId: life.id, list: life.list });
     entities.hostInMemory(Lists, (key, state?: ListState) => new List(this, this.lives.start(key, host, state)), {
       idleTimeout: IDLE_TIMEOUT_MS,
       always: [SINGLETON],
       strategy: this.#strategy,
-      ...this.scene.option === "handover" ? { handover } : { exclusive: true },
+      ...this.scene.option === "handover" ? { handover } : { exclusive: this.scene.option === "exclusive" },
     });
   }
 
   /** Sends bursts of messages to random keys while the sender is up, without waiting for their results. */
   async send(sender: Incarnation, entities: Entities): Promise<void> {
     const { random } = this.scene;
+    if (this.scene.hasCrowd && sender.id === FRONT) {
+      for (const key of CROWD_KEYS) {
+        this.#write(sender, entities, key);
+      }
+    }
     while (this.isSending && sender.stage === "up") {
       const key = random.pick(random.pick(WEIGHTED_KEYS));
       for (let left = random.pick([1, 1, 2, 5]); left > 0; left--) this.#write(sender, entities, key);
@@ -121,12 +122,15 @@ export class Workload {
   /** Lists the keys, or looks one up, while the caller is up. It does not wait for the results. */
   async search(caller: Incarnation, entities: Entities): Promise<void> {
     const { random } = this.scene;
-    const list = () => Array.fromAsync(entities.running(Lists), ({ key }) => key);
-    const locate = async (key: string) => await entities.locate(Lists, key) === undefined ? [] : [key];
+    const keys = this.scene.hasCrowd ? [...ALL_KEYS, ...CROWD_KEYS] : ALL_KEYS;
+    const list = (range: KeysOptions) => Array.fromAsync(entities.running(Lists, range), ({ key }) => key);
+    const locate = async (key: string) => await entities.locate(Lists, key, { timeout: 600 }) ? [key] : [];
     while (this.isSending && caller.stage === "up") {
       const key = random.pick(ALL_KEYS);
-      if (this.scene.chance(0.4)) this.searches.record(caller, ALL_KEYS, list);
-      else if (this.scene.chance(0.8)) this.searches.record(caller, [key], () => locate(key));
+      const range = { prefix: random.pick(["", "", "s"]), after: random.pick(["", "", key]) };
+      const wanted = keys.filter((one) => one.startsWith(range.prefix) && one > range.after);
+      if (random.chance(0.4)) this.searches.record(caller, wanted, () => list(range));
+      else if (random.chance(0.8)) this.searches.record(caller, [key], () => locate(key));
       else this.searches.record(caller, [], () => locate(`${key} mistyped`));
       await caller.sleep(random.next() * 1_500);
     }
@@ -139,7 +143,9 @@ export class Workload {
       const replies = await Promise.all(callers.map((caller) => ask(caller.at(Lists, key)).identify().catch(String)));
       const isOneActor = replies.every((reply) => typeof reply === "number" && reply === replies[0]);
       if (!isOneActor) this.scene.report(`The nodes do not all reach one actor of ${key}: ${replies}`);
-      if (this.lives.living(key).length > 1) this.scene.report(`${key} still has several actors`);
+      // Without an option, an idle actor may still run its `stopped` hook beside its successor.
+      const living = this.lives.living(key).filter(({ cause }) => this.scene.option !== "no option" || !cause);
+      if (living.length > 1) this.scene.report(`${key} still has several actors`);
     }));
     await Promise.all(callers.map(async (caller) => {
       // The nodes are not compared, because a shard may still move, and is then listed with its next owner.
@@ -149,19 +155,15 @@ export class Workload {
     }));
   }
 
-  checkWrites(): void {
-    this.writes.check(UNSTABLE_KEYS);
-  }
-
   #write(sender: Incarnation, entities: Entities, key: string): void {
     const { random } = this.scene;
     const list = entities.at(Lists, key);
-    if (UNSTABLE_KEYS.includes(key) && this.scene.chance(0.15)) {
+    if (UNSTABLE_KEYS.includes(key) && random.chance(0.15)) {
       ask(list)[random.pick(["quit", "fail"] as const)]().catch(() => "Only the actor's end matters");
     }
     const write = this.writes.create(sender, key);
     const message = { id: write.id, workMs: random.pick([0, 0, 0, 10, 150]) };
-    const sending: Promise<string> = this.scene.chance(0.5)
+    const sending: Promise<string> = random.chance(0.5)
       ? tell(list).append(message)
       : ask(list).append(message, { timeout: random.pick([300, 5_000, 5_000]) }).then(() => "acknowledged");
     sending.catch((error) => error.outcome ?? "failed").then((result) => {
