@@ -36,19 +36,14 @@ export function checkAnswers(history: Judged, { id, change, calls }: Sent, log: 
   }
 }
 
-export function checkRetries(history: Judged, { id, calls }: Sent, log: StoredLog): void {
+export function checkRetries(history: Judged, { id, calls }: Sent): void {
   const violate = (text: string) => history.violate("a retry gets the first answer", `${id} ${text}`, id);
   const answered = calls.filter(({ outcome }) => outcome === "reply" || outcome === "rejection");
   const answers = new Set(answered.map(({ outcome, sight }) => `${outcome} ${JSON.stringify(sight)}`));
   if (answers.size > 1) violate(`has ${answers.size} answers`);
   const threw = calls.filter(({ outcome }) => outcome === "threw");
   if (threw.some(({ began }) => answered.some(({ ended }) => ended < began))) violate("has failed after its answer");
-  if (answered.length < 2) return;
-  history.cover("a retry gets the first answer");
-  const deletedAt = log.deletions.map((deletion) => log.entryOf(deletion)!.nonce);
-  if (deletedAt.some((tick) => answered[0]!.sight!.nonce <= tick && tick < answered.at(-1)!.began)) {
-    history.count("repeated answers after a deletion");
-  }
+  if (answered.length > 1) history.cover("a retry gets the first answer");
 }
 
 /** A stored change needs a call that can have made it: one that had begun by then, and whose outcome admits it. */

@@ -12,7 +12,8 @@ import * as calls from "./call_laws.ts";
 import { Clients } from "./clients.ts";
 import * as effects from "./effect_laws.ts";
 import { EXCUSES, LAWS } from "./laws.ts";
-import { DELETED_KEY, draw, nameOf, PLACES, simplify, type Step } from "./plan.ts";
+import { DELETED_KEY, nameOf, PLACES, simplify, type Step } from "./plan.ts";
+import { draw } from "./scenes.ts";
 import { StoredLog } from "./stored_log.ts";
 
 export const durableActors: Checker<ReplicasSetup, Step> = {
@@ -22,31 +23,9 @@ export const durableActors: Checker<ReplicasSetup, Step> = {
   faults: REPLICAS_FAULTS,
   lawsOfFaults: [...SHUTDOWN_LAWS, "a shutdown fails nothing"],
   seeds: {
-    gate: [
-      5002,
-      5003,
-      5007,
-      5008,
-      5009,
-      5010,
-      5015,
-      5042,
-      5050,
-      5054,
-      5073,
-      5074,
-      5078,
-      5080,
-      5081,
-      5086,
-      5089,
-      5090,
-      5092,
-      5128,
-    ],
+    gate: [1, 2, 6, 11, 12, 13, 26, 32, 36, 38, 47, 53, 54, 66, 70, 78, 92, 107, 110, 120, 132, 136, 150],
     faultless: [7],
     slow: 200,
-    found: { 7040: "A message after a leave opened a connection, which outlasted the shutdown." },
   },
   draw,
   play,
@@ -71,15 +50,16 @@ async function play(plan: Plan<ReplicasSetup, Step>, history: History): Promise<
 
 async function read(edge: Run, replicas: Replicas, clients: Clients): Promise<Verdict> {
   const readAt = replicas.now;
-  const logs = await Promise.all(PLACES.map((place) => StoredLog.read(edge.entities!, place)));
+  const places = new Set([...PLACES, ...clients.sent.map(({ place }) => place)]);
+  const logs = await Promise.all([...places].map((place) => StoredLog.read(edge.entities!, place)));
   return (history) => {
     const hasShutdown = replicas.fleet.troubles.some(({ kind }) => kind === "leave");
     if (replicas.setup.weather === "calm" && hasShutdown) history.cover("a shutdown fails nothing");
-    for (const log of logs) effects.checkOnce(history, log);
     for (const log of logs) {
+      effects.checkEntries(history, log);
       judgeActor(history, log, replicas, clients);
       if (replicas.setup.isPatient) effects.checkUnprompted(history, log, readAt);
-      for (const receiver of logs) effects.checkTellOrder(history, clients.sent, log, receiver);
+      for (const to of logs.slice(0, PLACES.length)) effects.checkTells(history, clients.sent, log, to, replicas);
     }
     effects.checkEffects(history, clients, logs);
   };
@@ -90,7 +70,7 @@ function judgeActor(history: History, log: StoredLog, replicas: Replicas, client
   const sent = clients.sent.filter(({ place }) => nameOf(place) === nameOf(log.place));
   for (const request of sent) {
     calls.checkAnswers(history, request, log);
-    calls.checkRetries(history, request, log);
+    calls.checkRetries(history, request);
     calls.checkFailures(history, request, log);
     if (replicas.setup.weather === "calm") calls.checkGracefulShutdowns(history, request, log);
   }

@@ -3,12 +3,12 @@
  * @module
  */
 
-import { MessageError, Rejection } from "@cinema/cinema";
+import { MessageError } from "@cinema/cinema";
 import type { Entities } from "@cinema/cinema/durable";
 import { ignore } from "../../../../src/base/waiting/ignore.ts";
 import type { Replicas } from "../world/replicas.ts";
 import type { Run } from "../world/run.ts";
-import { type Command, type Entry, hostActors, Journal, KINDS, type Sight } from "./actors.ts";
+import { type Command, hostActors, Journal, KINDS, Refusal, type Sight } from "./actors.ts";
 import { type Burst, DEFAULT_TIMEOUT_MS, LASTING_KEYS, nameOf, type Place, type Request } from "./plan.ts";
 
 /** A request, and all calls that have carried it. Only one with an idempotency key has several. */
@@ -75,7 +75,7 @@ export class Clients {
     try {
       for await (const item of entities.follow(KINDS.events, key, Journal)) {
         if (item.kind === "reset") ids.length = 0;
-        else ids.push((item.event as Entry).id);
+        else if (item.event.type === "added") ids.push(item.event.id);
       }
     } catch (error) {
       if (run.state === "up") this.#replicas.history.violate("a follower sees the stored events", `${key}: ${error}`);
@@ -120,7 +120,7 @@ export class Clients {
     const { history } = replicas;
     const start = { from, timeout, sentAt: replicas.now, began: replicas.tick() };
     const call: Call = { ...start, endedAt: Infinity, ended: Infinity, outcome: "unknown" };
-    const traits = [sent.change?.fate ?? "read", sent.isTell && "as a tell", sent.isKeyed && "with a key", timeout];
+    const traits = [sent.change?.fate ?? "read", sent.tellsWith, sent.isKeyed && "with a key", timeout];
     sent.calls.push(call);
     history.note(sent.id, `goes from ${from.name} to ${nameOf(sent.place)}: ${traits.filter(Boolean).join(", ")}`);
     Object.assign(call, await replicas.finishing(from, send(from, sent, timeout).catch(resultOf)));
@@ -137,19 +137,21 @@ async function send(from: Run, sent: Sent, timeout: number): Promise<Result> {
   const { id, place, change, isAsync } = sent;
   const actor = from.entities!.at(KINDS[place.kind], place.key, sent.isKeyed ? { idempotencyKey: id } : {});
   const padding = { padding: "x".repeat(sent.paddingBytes) };
+  // The order of the fields is no part of a message's content.
+  const fields = sent.calls.length === 1 ? { ...place, ...padding } : { ...padding, ...place };
   const message: Command = change === undefined
     ? { type: isAsync ? "readAsync" : "read" }
-    : { ...change, ...place, ...padding, id, type: isAsync ? "changeAsync" : "change" };
+    : { ...change, ...fields, id, type: isAsync ? "changeAsync" : "change" };
   // The repeats of a tell are asks, which show what has become of it.
-  if (!sent.isTell || sent.calls.length > 1) {
+  if (sent.tellsWith === undefined || sent.calls.length > 1) {
     return { outcome: "reply", sight: await actor.send(message, { timeout }) as Sight };
   }
-  const result = await actor.doSend(message, { timeout });
+  const result = sent.tellsWith === "trySend" ? actor.trySend(message) : await actor.doSend(message, { timeout });
   return { outcome: result === "sent" ? "sent" : "unknown" };
 }
 
 function resultOf(error: unknown): Result {
-  if (error instanceof Rejection) return { outcome: "rejection", sight: error.detail as Sight };
+  if (error instanceof Refusal) return { outcome: "rejection", sight: error.detail };
   const thrown = /As asked (\{.*?\})/.exec(`${error} ${(error as Error).cause}`);
   if (thrown !== null) return { outcome: "threw", sight: JSON.parse(thrown[1]!) };
   const isUndelivered = error instanceof MessageError && error.outcome === "not-delivered";

@@ -2,6 +2,7 @@
 export const LAWS = {
   "a message is handled once": "No call, tell, timer or start leaves two entries in an actor's log.",
   "a change is stored before its reply": "The run of a handler that has replied is the one in the final log.",
+  "a turn is stored whole": "What a handler changes in place is stored if and only if its change is.",
   "answers come from the stored history":
     "Each reply, rejection and error has seen a log that the final one continues.",
   "a reply reflects earlier answers": "No call is placed in the log before one that had ended when it began.",
@@ -17,7 +18,7 @@ export const LAWS = {
   "a timer fires once": "A stored timer fires once, unless it is cancelled, replaced or deleted with its actor.",
   "no timer is early": "No timer is earlier than the nodes' estimates of the store's time differ.",
   "a due timer comes first": "A timer is handled before each message that was sent after it was due.",
-  "no caller is needed": "Timers and tells are handled although nobody calls their actors.",
+  "no caller is needed": "Timers and tells are handled although nobody calls their actors, and soon if nothing fails.",
   "a follower sees the stored events": "A follower gets each stored event once and in order, or a reset.",
   "a projection sees the stored events":
     "A projection gets each stored event at least once, in order and without gaps.",
@@ -29,7 +30,7 @@ export const EXCUSES = {
   "a stalled node or link": "former node or the link to it stalls",
   "a call that Cinema retries": "if Cinema resends it",
   "the nodes' estimates of the time differ": "can fire slightly early",
-  "a tell whose handler has failed": "A tell or timer whose handler fails is",
+  "a tell or timer whose handler has failed": "A tell or timer whose handler fails is",
 } as const;
 
 export type Law = keyof typeof LAWS;

@@ -1,12 +1,11 @@
 /**
- * What the clients of durable actors do, as plain data, and how a seed draws it.
+ * What the clients of durable actors do, as plain data, and how a seed draws their requests.
  * @module
  */
 
-import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
-import { type Dice, isDense } from "../runner/dice.ts";
+import type { Dice } from "../runner/dice.ts";
 import type { Fault } from "../world/faults.ts";
-import { drawFaults, drawMoment, drawSetup, type Moment, type ReplicasSetup } from "../world/weather.ts";
+import type { Moment, ReplicasSetup } from "../world/weather.ts";
 
 /** An actor. Its kind says how it keeps its log. */
 export interface Place {
@@ -14,16 +13,28 @@ export interface Place {
   readonly key: string;
 }
 
+/** How a tell or a timer is handled. The first run of a flaky handler fails. */
+export interface Handling {
+  readonly isAsync: boolean;
+  readonly fate: "ok" | "flaky" | "reject";
+  readonly tries: number;
+}
+
+/** If `ms` is null, the timer is cancelled. A repeated timer is set once more by its own handler. */
+export interface Timer extends Handling {
+  readonly name: string | undefined;
+  readonly ms: number | null;
+  readonly isRepeated: boolean;
+}
+
 /** A handler makes its change and requests all its effects before it meets its fate. */
 export interface Change {
   /** The last two depend on the length of the log, so a repeat that is handled again may end differently. */
   readonly fate: "ok" | "reject" | "throw" | "reject if odd" | "throw if odd";
-  /** The first run of a flaky tell's handler fails. */
-  readonly tells: readonly (Place & { readonly isAsync: boolean; readonly isFlaky: boolean })[];
-  /** If `ms` is null, the timer is cancelled. */
-  readonly timer?: { readonly name: string; readonly ms: number | null; readonly isAsync: boolean };
+  readonly tells: readonly (Place & Handling)[];
+  readonly timer?: Timer;
   readonly start?: "by key" | "with reply";
-  readonly tellsMemory?: boolean;
+  readonly tellsMemory?: "ok" | "flaky";
   readonly deletes?: boolean;
 }
 
@@ -32,7 +43,8 @@ export interface Request {
   readonly id: string;
   readonly change?: Change;
   readonly isAsync: boolean;
-  readonly isTell: boolean;
+  /** Without this, the first call is an ask. */
+  readonly tellsWith: "doSend" | "trySend" | undefined;
   readonly isKeyed: boolean;
   readonly timeout: number;
   /** From 64 KB on, a message takes the connection for large ones. */
@@ -65,23 +77,8 @@ export const PLACES: readonly Place[] = (["plain", "events", "rows"] as const)
 /** The default of an ask. Shorter timeouts may expire in any weather. */
 export const DEFAULT_TIMEOUT_MS = 5_000;
 
-const BURSTS = 50;
-
 export function nameOf({ kind, key }: Place): string {
   return `${kind}/${key}`;
-}
-
-export function draw(dice: Dice, seed: number): { setup: ReplicasSetup; steps: Step[] } {
-  const setup = drawSetup(dice, seed);
-  if (isDense(seed)) return drawTakeover(dice, { ...setup, idleTimeout: 120_000 });
-  const faults = drawFaults(dice, setup);
-  const traits = { setup, hasLargeMessages: dice.chance(0.2) };
-  const bursts = dice.times(
-    BURSTS,
-    (index) => ({ ...drawMoment(dice, faults), ...drawBurst(dice, `b${index}`, traits) }),
-  );
-  const queries = dice.times(6, (): Step => ({ kind: "index query", ...drawMoment(dice, faults) }));
-  return { setup, steps: [...faults, ...bursts, ...queries].sort((a, b) => a.at - b.at) };
 }
 
 /** A burst without each of its requests. */
@@ -90,32 +87,12 @@ export function simplify(step: Step): Step[] {
   return step.requests.map((_, index) => ({ ...step, requests: step.requests.toSpliced(index, 1) }));
 }
 
-/** A replica is away for longer than its lease. All replicas keep calling a few actors while its shards are taken. */
-function drawTakeover(dice: Dice, setup: ReplicasSetup): { setup: ReplicasSetup; steps: Step[] } {
-  const away = dice.below(3);
-  const kind = dice.pick(["isolation", "isolation", "pause"]);
-  const fault = { kind, at: 3_000, host: setup.hosts[away]!, ms: LEASE_MS + 6_000 };
-  const places = dice.times(6, () => dice.pick(PLACES));
-  const bursts = dice.times(200, (index): Burst => {
-    const place = dice.pick(places);
-    const from = dice.pick([away, dice.below(setup.hosts.length)]);
-    const { change, ...request } = drawRequest(dice, `b${index}`, place, { setup, hasLargeMessages: false });
-    // A change would hold up the reads on the former owner, which must not be answered from its stale state.
-    const isRead = change === undefined || from === away;
-    const plain = { ...request, isTell: false, repeats: [] };
-    const requests = [isRead ? { ...plain, isKeyed: false, isRepeatedLast: false } : { ...plain, change }];
-    const at = index < 40 ? fault.at - 1_400 + 20 * index : fault.at + LEASE_MS - 2_000 + 35 * index;
-    return { kind: "burst", at, waitsForMove: false, from, place, requests };
-  });
-  return { setup, steps: [fault, ...bursts] };
-}
-
 interface Traits {
   readonly setup: ReplicasSetup;
-  readonly hasLargeMessages: boolean;
+  readonly hasLargeMessages?: boolean;
 }
 
-function drawBurst(dice: Dice, name: string, traits: Traits): Omit<Burst, keyof Moment> {
+export function drawBurst(dice: Dice, name: string, traits: Traits): Omit<Burst, keyof Moment> {
   const { weather, delayMs, store } = traits.setup;
   const place = dice.pick(PLACES);
   const shape = weather === "resets" ? dice.mostly("plain", 0.2, ["flood", "cut off", "cut off"]) : "plain";
@@ -129,21 +106,15 @@ function drawBurst(dice: Dice, name: string, traits: Traits): Omit<Burst, keyof 
   }
   // These calls lose their connection while they are being stored, and run out of time before they can be resent.
   const resetsAfterMs = delayMs + dice.below(store!.delayMs);
-  const hasty = requests.map((request) => {
-    return {
-      ...request,
-      isKeyed: true,
-      isTell: false,
-      timeout: resetsAfterMs + 1 + dice.below(2 * delayMs),
-      pauseMs: 0,
-    };
-  });
+  const haste = { isKeyed: true, tellsWith: undefined, pauseMs: 0 };
+  const hasty = requests.map((one) => ({ ...one, ...haste, timeout: resetsAfterMs + 1 + dice.below(2 * delayMs) }));
   return { kind: "burst", place, requests: hasty, resetsAfterMs };
 }
 
-function drawRequest(dice: Dice, id: string, place: Place, { setup, hasLargeMessages }: Traits): Request {
+export function drawRequest(dice: Dice, id: string, place: Place, { setup, hasLargeMessages }: Traits): Request {
   const change = dice.chance(0.75) ? drawChange(dice, id, place, setup) : undefined;
   const timeout = dice.chance(0.25) ? 1 + dice.below(dice.pick([10, 10, 60, 1_000])) : DEFAULT_TIMEOUT_MS;
+  const mayTell = change !== undefined && timeout === DEFAULT_TIMEOUT_MS;
   const isKeyed = dice.chance(0.3);
   const drawRepeat = () => ({ afterMs: dice.pick([0, 5, 50, 1_000, 4_000, 10_000]), from: dice.below(60) });
   return {
@@ -151,7 +122,7 @@ function drawRequest(dice: Dice, id: string, place: Place, { setup, hasLargeMess
     ...change && { change },
     // Only an async handler can read a whole collection for the archive.
     isAsync: dice.chance(0.3) || (place.kind === "rows" && change?.deletes === true),
-    isTell: change !== undefined && timeout === DEFAULT_TIMEOUT_MS && dice.chance(0.1),
+    tellsWith: dice.mostly(undefined, mayTell ? 0.15 : 0, ["doSend", "trySend"]),
     isKeyed,
     timeout,
     paddingBytes: hasLargeMessages && dice.chance(0.15) ? 70_000 : 0,
@@ -163,17 +134,23 @@ function drawRequest(dice: Dice, id: string, place: Place, { setup, hasLargeMess
 
 function drawChange(dice: Dice, id: string, place: Place, { isPatient }: ReplicasSetup): Change {
   const receiver = dice.pick(PLACES);
-  const drawTell = () => ({ ...receiver, isAsync: dice.chance(0.2), isFlaky: dice.chance(0.05) });
   // A deletion must often find a timer.
   const timerShare = place.key === DELETED_KEY ? 0.5 : 0.15;
   // The longest timer is due when its shard has long been dormant.
   const ms = dice.chance(0.85) ? dice.pick([0, 20, 1_000, 8_000, isPatient ? 70_000 : 300]) : null;
+  const timer = { name: dice.pick([id, "shared", undefined]), ms, isRepeated: ms !== 70_000 && dice.chance(0.25) };
   return {
     fate: dice.mostly("ok", 0.45, ["reject", "throw", "reject if odd", "throw if odd"]),
-    tells: dice.times(dice.pick([0, 0, 0, 1, 3]), drawTell),
-    ...dice.chance(timerShare) && { timer: { name: dice.pick([id, "shared"]), ms, isAsync: dice.chance(0.3) } },
+    tells: dice.times(dice.pick([0, 0, 0, 1, 3]), () => ({ ...receiver, ...drawHandling(dice) })),
+    ...dice.chance(timerShare) && { timer: { ...timer, ...drawHandling(dice) } },
     ...dice.chance(0.04) && { start: dice.pick(["by key", "with reply"]) },
-    ...dice.chance(0.05) && { tellsMemory: true },
+    ...dice.chance(0.1) && { tellsMemory: dice.mostly("ok", 0.2, ["flaky"]) },
     ...place.key === DELETED_KEY && dice.chance(0.25) && { deletes: true },
   };
+}
+
+function drawHandling(dice: Dice): Handling {
+  const fate = dice.mostly("ok", 0.15, ["flaky", "flaky", "reject"]);
+  // These are just enough, because only the failures of the handler count.
+  return { isAsync: dice.chance(0.25), fate, tries: dice.pick([Infinity, fate === "flaky" ? 2 : 1]) };
 }

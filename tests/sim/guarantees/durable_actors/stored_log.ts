@@ -1,7 +1,7 @@
 import { ask } from "@cinema/cinema";
 import type { Entities } from "@cinema/cinema/durable";
 import { Archives, type Entry, KINDS, type Sight } from "./actors.ts";
-import { nameOf, type Place } from "./plan.ts";
+import { DELETED_KEY, nameOf, type Place } from "./plan.ts";
 
 /** All that one actor has handled, in order, also before it was deleted. Positions count from 1. */
 export class StoredLog {
@@ -19,7 +19,8 @@ export class StoredLog {
 
   static async read(entities: Entities, place: Place): Promise<StoredLog> {
     const options = { timeout: 60_000 };
-    const earlier = await ask(entities.at(Archives, nameOf(place))).lives({}, options);
+    const archive = entities.at(Archives, nameOf(place));
+    const earlier = place.key === DELETED_KEY ? await ask(archive).lives({}, options) : [];
     const current = await entities.at(KINDS[place.kind], place.key).send({ type: "dump" }, options);
     return new StoredLog(place, [...earlier, current as Entry[]]);
   }

@@ -7,6 +7,7 @@
 import type { Clock } from "@cinema/cinema";
 import { Simulation } from "@cinema/cinema/testing";
 import type { RestartingStore } from "../../../src/durable/sharding/restarting_store.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import type { History } from "../runner/history.ts";
 import type { Departure, Fault } from "./faults.ts";
 import { inject } from "./inject.ts";
@@ -54,6 +55,7 @@ export class Fleet {
   /** For each host that a plan can name, the one that stands in its place now. */
   readonly #places: Map<string, string>;
   readonly #agenda: { readonly at: number; readonly act: () => unknown }[] = [];
+  #unsharedStore: AuditedStore | undefined;
   #successors = 0;
 
   constructor(seed: number, setup: FleetSetup, history: History, workload: Workload) {
@@ -175,7 +177,7 @@ export class Fleet {
       const surroundings = { setup: this.setup, history: this.history, workload: this.#workload };
       const run = new Run(process, { count, release: this.release }, {
         ...surroundings,
-        store: this.storeServer.store,
+        store: this.setup.entities === "alone" ? this.#unsharedStore ??= new AuditedStore() : this.storeServer.store,
       });
       const trouble = this.trouble("start", [host], Infinity);
       const endTrouble = () => trouble.to = Math.min(trouble.to, this.sim.now);
@@ -238,7 +240,8 @@ export class Fleet {
   /** A process may add an earlier entry while time passes, so each look takes the first entry anew. */
   async #playAgenda(): Promise<void> {
     while (this.#agenda.length > 0) {
-      await this.sim.advance(Math.max(0, Math.min(LOOK_MS, this.#agenda[0]!.at - this.sim.now)));
+      const stepMs = this.setup.entities === "alone" && this.living.length === 0 ? Infinity : LOOK_MS;
+      await this.sim.advance(Math.max(0, Math.min(stepMs, this.#agenda[0]!.at - this.sim.now)));
       this.#workload.look?.();
       if (this.#agenda[0]!.at <= this.sim.now + 1e-6) await this.#agenda.shift()!.act();
     }

@@ -39,7 +39,7 @@ export interface Service {
   opened?(entities: Entities, run: Run): void;
   reported?(event: DurableEvent): void;
   closing?(run: Run): unknown;
-  /** Runs on the steady replica when the faults have ended, before the quiet time. */
+  /** Runs on the steady replica, or on the only one, when the faults have ended, before the quiet time. */
   calmDown(edge: Run): Promise<unknown>;
   /** Reads what is stored through the steady replica. */
   read(edge: Run): Promise<Verdict>;
@@ -150,7 +150,7 @@ export class Replicas {
     fleet.at(CHAOS_TO_MS, () => this.#waitingForMove.length = 0);
     await fleet.play();
     await fleet.advance(RECOVERY_MS);
-    const edge = fleet.runOf(setup.steadyHost!)!;
+    const edge = fleet.runOf(setup.steadyHost ?? setup.hosts[0]!)!;
     await fleet.sim.run(service.calmDown(edge), READ_MS_MAX);
     const readAfter = async (quietMs: number) => {
       await fleet.advance(quietMs);

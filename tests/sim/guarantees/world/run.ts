@@ -12,7 +12,7 @@ import { Dice } from "../runner/dice.ts";
 import type { History } from "../runner/history.ts";
 import { type CountingClock, countingClock } from "./counting_clock.ts";
 import type { Departure } from "./faults.ts";
-import type { FleetSetup } from "./setup.ts";
+import { type FleetSetup, STORE_EPOCH } from "./setup.ts";
 import { StoreLink } from "./store.ts";
 import { type Tap, tapped } from "./taps.ts";
 
@@ -81,7 +81,7 @@ export class Run {
     this.#surroundings = around;
     this.dice = new Dice(Math.floor(process.random.next() * 2 ** 30));
     this.storeLink = new StoreLink(process, this.dice);
-    const clock = countingClock(skewed(process.clock, this.dice, around.setup.clocks));
+    const clock = countingClock(skewed(process.clock, this.dice, around.setup));
     this.options = { ...process, clock, transport: tapped(process.transport, process.clock, this.taps) };
     this.system = new ActorSystem({ ...this.options, onUnobservedFailure: (failure) => this.reported(failure) });
     this.node = new ClusterNode(process.host, process.addr, this.options);
@@ -111,7 +111,10 @@ export class Run {
     const seeds = hosts.map((host) => `${host}:7000`);
     await this.#retry("join", () => this.node.join(seeds, { firstAfter: setup.firstAfterMs }));
     if (setup.entities !== "none") {
-      const options = { node: this.node, ...setup.entities === "with store" && { store: this.storeLink.reach(store) } };
+      const options = {
+        ...setup.entities !== "alone" && { node: this.node },
+        ...setup.entities !== "without store" && { store: this.storeLink.reach(store) },
+      };
       this.entities = await this.#retry("open", () => Entities.open(this.system, options));
       workload.opened?.(this.entities!, this);
     }
@@ -159,7 +162,9 @@ export class Run {
   }
 }
 
-function skewed(clock: Clock, dice: Dice, clocks: FleetSetup["clocks"] = "equal"): Clock {
+function skewed(clock: Clock, dice: Dice, { clocks = "equal", entities }: FleetSetup): Clock {
+  // Without a cluster, the process's clock gives the store's time.
+  if (entities === "alone") return { ...clock, now: () => STORE_EPOCH + clock.now() };
   if (clocks === "equal") return clock;
   const offset = dice.below(DAY_MS);
   const speed = clocks === "drifting" ? dice.pick(CLOCK_SPEEDS) : 1;

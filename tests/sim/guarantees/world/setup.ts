@@ -8,7 +8,8 @@ export interface FleetSetup {
   readonly hosts: readonly string[];
   /** The longest delay between two hosts. */
   readonly delayMs: number;
-  readonly entities: "none" | "without store" | "with store";
+  /** With `"alone"`, the only host has a store to itself, and its entities use no cluster. */
+  readonly entities: "none" | "without store" | "with store" | "alone";
   /** Whether each host also runs a server, and a client of every other host's server. */
   readonly hasServers: boolean;
   /** One of `hosts` whose process is never ended or paused, so that it can watch a whole history. Its links do fail. */
