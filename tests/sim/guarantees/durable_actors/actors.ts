@@ -203,8 +203,7 @@ class Plain extends Logger<Pick<Journal, "count" | "log">> {
 class Sourced extends Plain {
   protected override append(entry: Entry): void {
     this.persist({ type: "added", ...entry } as never);
-    const paddings = this.state.count === 6 ? PADDING_EVENTS : 0;
-    for (let n = 0; n < paddings; n++) this.persist({ type: "padded" } as never);
+    for (let n = 0; this.state.count === 6 && n < PADDING_EVENTS; n++) this.persist({ type: "padded" } as never);
   }
   protected override look(): LogEnd {
     return { ...super.look(), lastEntry: undefined };

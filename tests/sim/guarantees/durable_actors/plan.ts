@@ -87,10 +87,7 @@ export function simplify(step: Step): Step[] {
   return step.requests.map((_, index) => ({ ...step, requests: step.requests.toSpliced(index, 1) }));
 }
 
-interface Traits {
-  readonly setup: ReplicasSetup;
-  readonly hasLargeMessages?: boolean;
-}
+type Traits = { readonly setup: ReplicasSetup; readonly hasLargeMessages?: boolean };
 
 export function drawBurst(dice: Dice, name: string, traits: Traits): Omit<Burst, keyof Moment> {
   const { weather, delayMs, store } = traits.setup;
@@ -136,7 +133,6 @@ function drawChange(dice: Dice, id: string, place: Place, { isPatient }: Replica
   const receiver = dice.pick(PLACES);
   // A deletion must often find a timer.
   const timerShare = place.key === DELETED_KEY ? 0.5 : 0.15;
-  // The longest timer is due when its shard has long been dormant.
   const ms = dice.chance(0.85) ? dice.pick([0, 20, 1_000, 8_000, isPatient ? 70_000 : 300]) : null;
   const timer = { name: dice.pick([id, "shared", undefined]), ms, isRepeated: ms !== 70_000 && dice.chance(0.25) };
   return {
