@@ -113,8 +113,8 @@ export class SharedClock implements Clock {
       if (next.callback === undefined) this.#cancelled--;
       else due.push(next);
     }
-    const next = this.#timers.peek();
-    if (next !== undefined) this.#arm(next.dueAt, this.now());
+    // An alarm for cancelled timers alone would keep the process running.
+    if (this.#cancelled < this.#timers.size) this.#arm(this.#timers.peek()!.dueAt, this.now());
     // Collected first, so that timers set by these callbacks wait for the next alarm. One may also cancel another.
     for (const timer of due) {
       const { callback } = timer;

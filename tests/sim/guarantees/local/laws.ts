@@ -199,7 +199,9 @@ export class Judge {
     if (!NOT_REFUSED.includes(result)) this.#history.cover("not-delivered is true");
     if (result === "handled") this.#history.cover("handled is true");
     if (result === "sent" && handledCount === 0) this.#history.cover("a lost tell is reported");
-    if (settledAt > sentAt + timeout) this.violate("timeouts hold", to, `has settled #${id} late`);
+    if (settledAt > sentAt + timeout + 2 * this.#setup.tickMs) {
+      this.violate("timeouts hold", to, `has settled #${id} late`);
+    }
     if (handledCount > 0) {
       if (!NOT_REFUSED.includes(result)) this.violate("not-delivered is true", to, `has handled #${id}: ${result}`);
     } else if (result === "handled") {

@@ -59,6 +59,8 @@ export interface Blueprint {
 export interface Setup {
   readonly actors: readonly Blueprint[];
   readonly system: Pick<ActorSystemOptions, "askTimeout" | "stopOrder">;
+  /** If the clock has ticks, as the real one does, the system shares its timers and rounds its deadlines. */
+  readonly tickMs: number;
   readonly shutdown: { readonly afterMs: number; readonly drain: boolean; readonly timeout: number };
 }
 
@@ -109,7 +111,7 @@ export function draw(dice: Dice): { setup: Setup; steps: Step[] } {
     timeout: dice.pick([0, 100, 10_000, 10_000]),
   };
   const system = { ...dice.chance(0.3) && { askTimeout: 400 }, stopOrder: dice.pick(["last-first", "together"]) };
-  return { setup: { actors, system, shutdown }, steps };
+  return { setup: { actors, system, tickMs: dice.pick([0, 1]), shutdown }, steps };
 }
 
 /** The step without one of its further messages, its deed, or its special end. */

@@ -1,6 +1,6 @@
 import { ActorSystem, type AddrOf, ask, MailboxClosedError, MessageError, Rejection, tell } from "@cinema/cinema";
 import { ManualClock } from "@cinema/cinema/testing";
-import { countingClock } from "../world/counting_clock.ts";
+import { type CountingClock, countingClock } from "../world/counting_clock.ts";
 import { Judge, type LocalHistory } from "./laws.ts";
 import { type Job, type Options, REST_MS, type Setup, type Step, type Stop, STRATEGIES } from "./plan.ts";
 import { type Instance, Life, type Receipt } from "./records.ts";
@@ -22,12 +22,13 @@ export class Scene {
   readonly receipts: Receipt[] = [];
   readonly #setup: Setup;
   readonly #clock = new ManualClock();
-  readonly #systemClock = countingClock(this.#clock);
+  readonly #systemClock: CountingClock;
   readonly #system: ActorSystem;
   #openReaders = 0;
 
   constructor(setup: Setup, history: LocalHistory) {
     this.#setup = setup;
+    this.#systemClock = { ...countingClock(this.#clock), tickMs: setup.tickMs };
     const onUnobservedFailure = () => "Plans fail on purpose";
     this.#system = new ActorSystem({ ...setup.system, clock: this.#systemClock, onUnobservedFailure });
     this.history = history;

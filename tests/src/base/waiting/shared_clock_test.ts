@@ -77,6 +77,23 @@ Deno.test({
 });
 
 Deno.test({
+  name: "SharedClock leaves nothing set when only cancelled timers remain after one has fired",
+  permissions: "none",
+  async fn() {
+    const base = new CountingClock();
+    const clock = new SharedClock(base);
+    const fired: string[] = [];
+    clock.schedule(10, () => fired.push("first"));
+    clock.schedule(8_000, () => fired.push("cancelled")).cancel();
+    await base.manual.advance(10);
+    assertEquals([fired, base.set], [["first"], 0]);
+    clock.schedule(9_000, () => fired.push("later"));
+    await base.manual.runUntilIdle();
+    assertEquals([fired, clock.now()], [["first", "later"], 9_010]);
+  },
+});
+
+Deno.test({
   name: "a SharedClock callback can cancel a timer due at the same time and schedule a new one",
   permissions: "none",
   async fn() {
