@@ -142,7 +142,7 @@ export class Disturbances {
     this.#scene.note(`${id} pauses for ${ms} ms`);
     sim.pause(id, ms);
     this.#outages.push({ untilMs: sim.now + ms });
-    if (ms > SHORT_OUTAGE_MS) this.#fleet.markAway(id);
+    if (ms > SHORT_OUTAGE_MS) this.#fleet.markAway(id, { isUnfenced: true });
   }
 
   #cut(from: string[], targets: string[]): void {

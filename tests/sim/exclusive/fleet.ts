@@ -97,10 +97,11 @@ export class Fleet {
   }
 
   /** Records that the cluster may continue without a node, if that node still runs. */
-  markAway(id: string): void {
+  markAway(id: string, { isUnfenced = false }: { isUnfenced?: boolean } = {}): void {
     const member = this.running.find((member) => member.id === id);
     if (member === undefined) return;
     member.wasAway = true;
+    member.wasUnfenced ||= isUnfenced;
     this.#scene.hasSplit = true;
   }
 
@@ -120,7 +121,7 @@ export class Fleet {
     if (isApart && this.#store !== undefined) this.#workload.lives.recordKill();
     // A known limit: after a kill, the others take the lone seed for its ended run, and claim its shards as well.
     const followsKill = this.all.findLast((earlier) => earlier.id === id && earlier !== member)?.wasKilled;
-    if (isApart && this.#store !== undefined && followsKill) this.markAway(id);
+    if (isApart && this.#store !== undefined && followsKill) this.markAway(id, { isUnfenced: true });
     member.wasApart = isApart && this.#store === undefined;
     if (member.wasApart) this.#scene.apart.add(member);
     // A known limit: a node that joins the lone seed forms a second cluster with it, which is a split.

@@ -2,6 +2,7 @@
  * Checks each new actor against the earlier actors of its key.
  *
  * - No key has two actors, unless the node of either has been away, or a node that was apart has used their shard.
+ * - With a store, no actor handles a message after a later one on another node has, unless a node was unfenced.
  * - No list is inherited twice, in part, or from an actor that stopped itself or failed.
  * - Until a split, an actor inherits the list of its predecessor, unless that ended by itself or a node was killed.
  *
@@ -22,6 +23,7 @@ export interface Life {
   endedAtMs?: number;
   /** Why the actor ended, unless it was moved or shut down. */
   cause?: "quit" | "failed" | "idle";
+  isUsed?: true;
   heir?: Life;
 }
 
@@ -77,6 +79,15 @@ export class Lives {
     else if (previous && this.#owesState(previous)) this.#scene.report(`The list of ${nameOf(previous)} was lost`);
     this.#all.push(life);
     return life;
+  }
+
+  recordMessage(life: Life, id: number): void {
+    const { key, host, list } = life;
+    const rival = this.#all.slice(life.id).find((later) => later.key === key && later.host !== host && later.isUsed);
+    const isFenced = this.#scene.hasStore && !host.wasUnfenced && !rival?.host.wasUnfenced;
+    if (rival && isFenced) this.#scene.report(`${nameOf(life)} handled a message after ${nameOf(rival)}`);
+    life.isUsed = true;
+    list.push(id);
   }
 
   end(life: Life): void {

@@ -26,6 +26,8 @@ export interface Incarnation {
   stage: "joining" | "up" | "closing" | "ended";
   /** Whether the node was declared down while it ran, or paused for longer than leases and stop timeouts last. */
   wasAway: boolean;
+  /** Whether the node may have run on without knowing that it had lost its shards in the store. */
+  wasUnfenced?: boolean;
   /** Whether the node has started apart from the cluster, as a single seed node does in a restart without a store. */
   wasApart: boolean;
   endedAtMs?: number;

@@ -47,7 +47,7 @@ class List extends MethodActor {
     this.#usedAtMs = this.#workload.scene.sim.now;
     if (workMs > 0) await this.life.host.sleep(workMs);
     this.#workload.writes.recordHandled(id, this.life);
-    this.life.list.push(id);
+    this.#workload.lives.recordMessage(this.life, id);
   }
 
   identify(): number {

@@ -34,6 +34,7 @@ export const EXCUSES = {
   "an abandoned handler goes on": "finishes, or is abandoned, before the next one starts",
   "an abandoned instance skips stopped": "It does not run if a handler was abandoned",
   "a restart ends children without a notice": "the children that its own restart stops",
+  "a restart fails the asks of its children": "The asks of the actor's own children",
 } as const;
 
 export type Law = keyof typeof LAWS;

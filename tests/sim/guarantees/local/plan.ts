@@ -16,7 +16,7 @@ export interface Work {
 
 const WATCHES = ["watch", "watch", "unwatch"] as const;
 const SOURCES = ["timer", "interval", "pipe", "attach", "attach short", "reply stream"] as const;
-const ACTS = ["stop", "stop child"] as const;
+const ACTS = ["stop", "stop child", "spawn child", "spawn root"] as const;
 
 /** What a handler does with its context before it works. */
 export type Deed = (typeof WATCHES | typeof SOURCES | typeof ACTS)[number];
@@ -26,6 +26,8 @@ export interface Job {
   /** The index of the receiver's blueprint. */
   readonly to: number;
   readonly way: "ask" | "tell" | "trySend" | "write";
+  /** Whether it goes through a pool whose only worker is the receiver. */
+  readonly isPooled: boolean;
   readonly isAwaited: boolean;
   readonly timeout?: number | undefined;
   /** When its signal aborts. At 0, that has happened before the message is sent. */
@@ -37,13 +39,15 @@ export interface Job {
   readonly next: readonly Job[];
 }
 
-export type Options = Omit<SpawnOptions<never>, "mailbox">;
+export type Options = SpawnOptions<{ type: string; id?: number }>;
 
 /** One place in the tree. Each instance of the parent spawns a new actor there. */
 export interface Blueprint {
   readonly parent: number | undefined;
   readonly strategy: Strategy;
   readonly options: Options;
+  /** Whether its messages have different sizes. */
+  readonly isWeighted: boolean;
   readonly started: Work;
   readonly stopped: Work;
   readonly terminated: Work;
@@ -74,7 +78,7 @@ export type Step = { readonly afterMs: number } & ({ readonly job: Job } | Stop)
 
 type Strategy = "stop" | "resume" | "escalate" | "restart" | "backOff" | "giveUp";
 
-export const STRATEGIES: Record<Strategy, SupervisorStrategy> = {
+const STRATEGIES: Record<Strategy, SupervisorStrategy> = {
   stop: SupervisorStrategy.stop,
   resume: SupervisorStrategy.resume,
   escalate: SupervisorStrategy.escalate,
@@ -114,6 +118,12 @@ export function draw(dice: Dice): { setup: Setup; steps: Step[] } {
   return { setup: { actors, system, tickMs: dice.pick([0, 1]), shutdown }, steps };
 }
 
+/** The options with which an actor is spawned. */
+export function optionsOf({ options: { capacity, ...options }, strategy, isWeighted }: Blueprint): Options {
+  const mailbox = { highWaterMark: capacity!, size: ({ id = 0 }) => [0.3, 1, 4][id % 3]! };
+  return { ...options, ...isWeighted ? { mailbox } : { capacity: capacity! }, strategy: STRATEGIES[strategy] };
+}
+
 /** The step without one of its further messages, its deed, or its special end. */
 export function simplify(step: Step): Step[] {
   if (!("job" in step)) return [];
@@ -139,6 +149,7 @@ function drawBlueprint(palette: Palette, index: number): Blueprint {
       ...dice.chance(0.2) && { handlerTimeout: dice.pick([50, 500]) },
       ...dice.chance(0.15) && { idleTimeout: dice.pick([20, 300]) },
     },
+    isWeighted: dice.chance(0.2),
     started: drawWork(palette, 0.05),
     stopped: drawWork(palette, 0.1),
     terminated: drawWork(palette, 0.05),
@@ -163,6 +174,7 @@ function drawJob(palette: Palette, depth: number): Job {
   return {
     to: dice.below(actorCount),
     way: dice.pick(ways),
+    isPooled: dice.chance(0.1),
     isAwaited: dice.chance(0.5),
     timeout: dice.mostly(undefined, 0.3, [0, 5, 50, Infinity]),
     abortMs: dice.mostly(undefined, 0.1, [0, 1, 5, 50]),

@@ -35,6 +35,12 @@ export class Life {
     this.blueprint = blueprint;
     this.parent = parent;
   }
+
+  /** Whether this actor descends from an instance of `ancestor` that has stopped or restarted. */
+  isStoppedBy(ancestor: Life): boolean {
+    if (this.parent === undefined) return false;
+    return this.parent.life === ancestor ? this.parent.abortedAt < Infinity : this.parent.life.isStoppedBy(ancestor);
+  }
 }
 
 /** One instance of an actor's class. */

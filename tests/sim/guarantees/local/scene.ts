@@ -1,8 +1,8 @@
-import { ActorSystem, type AddrOf, ask, MailboxClosedError, MessageError, Rejection, tell } from "@cinema/cinema";
+import { ActorSystem, type AddrOf, ask, MailboxClosedError, MessageError, pool, Rejection, tell } from "@cinema/cinema";
 import { ManualClock } from "@cinema/cinema/testing";
 import { type CountingClock, countingClock } from "../world/counting_clock.ts";
 import { Judge, type LocalHistory } from "./laws.ts";
-import { type Job, type Options, REST_MS, type Setup, type Step, type Stop, STRATEGIES } from "./plan.ts";
+import { type Job, type Options, optionsOf, REST_MS, type Setup, type Step, type Stop } from "./plan.ts";
 import { type Instance, Life, type Receipt } from "./records.ts";
 import { Subject } from "./subject.ts";
 
@@ -20,6 +20,8 @@ export class Scene {
   /** The latest actor of each blueprint. */
   readonly current: Life[] = [];
   readonly receipts: Receipt[] = [];
+  /** The actors that deeds have spawned. */
+  readonly extras: { readonly id: string; readonly isAlive: boolean }[] = [];
   readonly #setup: Setup;
   readonly #clock = new ManualClock();
   readonly #systemClock: CountingClock;
@@ -63,9 +65,8 @@ export class Scene {
     for (const [index, blueprint] of actors.entries()) {
       if (blueprint.parent !== parentIndex) continue;
       const life = new Life(`a${index}.${this.lives.length}`, blueprint, parent);
-      const options = { ...blueprint.options, strategy: STRATEGIES[blueprint.strategy] };
       this.lives.push(life);
-      life.addr = spawn(() => new Subject(this, life), options);
+      life.addr = spawn(() => new Subject(this, life), optionsOf(blueprint));
       this.current[index] = life;
       parent?.children.push(life);
       parent?.life.watches.set(life, "owed");
@@ -120,12 +121,13 @@ export class Scene {
     receipt.result = await this.#deliver(receipt).catch(resultOf);
     receipt.settledAt = this.#clock.now();
     this.history.note(to.name, `has made #${receipt.id} ${receipt.result}`);
-    // A restart fails the asks of the children that it stops, so the senders that have a parent are not judged.
-    if (receipt.result !== "closed" || !to.addr.isAlive || from?.parent !== undefined) return;
+    if (receipt.result !== "closed" || !to.addr.isAlive) return;
+    if (from?.isStoppedBy(to)) return this.history.excuse("a restart fails the asks of its children");
     this.judge.violate("an accepted message is handled", to, `lives, and has turned #${receipt.id} away`);
   }
 
-  async #deliver({ id, job: { way, timeout, abortMs }, to: { addr } }: Receipt): Promise<string> {
+  async #deliver({ id, job: { way, isPooled, timeout, abortMs }, to }: Receipt): Promise<string> {
+    const addr = isPooled ? pool([to.addr]) : to.addr;
     const message = { type: "job", id } as const;
     const abort = new AbortController();
     if (abortMs === 0) abort.abort();
@@ -192,6 +194,7 @@ export class Scene {
 
   #checkLeftovers(): void {
     const left = [...this.#systemClock.pending].map(({ delayMs }) => `a timer of ${delayMs} ms`);
+    left.push(...this.extras.filter(({ isAlive }) => isAlive).map(({ id }) => id));
     if (this.#openReaders > 0) left.push(`${this.#openReaders} readers of reply streams`);
     for (const { name, hasEnded, instances } of this.lives) {
       if (!hasEnded) left.push(name);

@@ -6,6 +6,9 @@ import type { Scene } from "./scene.ts";
 
 type Context = ContextOf<Subject>;
 
+/** An actor without hooks or handlers. */
+class Extra extends MethodActor {}
+
 /** The actor of each place in the tree. It does what its blueprint and its jobs say, and shows that to the judge. */
 export class Subject extends MethodActor {
   readonly #scene: Scene;
@@ -38,7 +41,8 @@ export class Subject extends MethodActor {
   }
 
   override terminated({ addr }: Terminated, ctx: Context): Promise<void> | void {
-    const ended = this.#scene.lives.find((other) => other.addr === addr)!;
+    const ended = this.#scene.lives.find((other) => other.addr === addr);
+    if (ended === undefined) return;
     this.#scene.judge.noticeArrives(this.#life, ended);
     this.#life.watches.set(ended, "told");
     this.#life.mourned.add(ended);
@@ -86,6 +90,10 @@ export class Subject extends MethodActor {
       }
       case "stop":
         return ctx.stop();
+      case "spawn child":
+        return void this.#scene.extras.push(ctx.spawnChild(() => new Extra()));
+      case "spawn root":
+        return void this.#scene.extras.push(ctx.system.spawn(() => new Extra()));
       case "reply stream":
         return void this.#scene.readEndless(replyStream(ctx, (end) => this.#generate(() => aborted(end))), this.#life);
       case "stop child":
