@@ -23,7 +23,7 @@ export const durableActors: Checker<ReplicasSetup, Step> = {
   faults: REPLICAS_FAULTS,
   lawsOfFaults: [...SHUTDOWN_LAWS, "a shutdown fails nothing"],
   seeds: {
-    gate: [1, 2, 6, 9, 11, 12, 26, 36, 38, 47, 53, 54, 66, 70, 78, 92, 103, 107, 110, 123, 132, 136, 150, 553],
+    gate: [1, 2, 6, 9, 11, 12, 26, 36, 38, 47, 53, 54, 66, 70, 78, 92, 103, 107, 110, 116, 123, 132, 136, 150, 553],
     faultless: [7],
     slow: 200,
   },
