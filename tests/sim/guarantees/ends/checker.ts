@@ -1,33 +1,33 @@
 import { type ActorRef, type AddrOf, ask, type MessagesOf, SupervisorStrategy, tell } from "@cinema/cinema";
 import { type Entities, entity } from "@cinema/cinema/durable";
+import { setLimits } from "../messages/limits.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import { FAULTS } from "../world/faults.ts";
 import { Fleet, FLEET_LAWS } from "../world/fleet.ts";
 import type { Run, Workload } from "../world/run.ts";
-import type { FleetSetup } from "../world/setup.ts";
 import { Depot, DEPOTS, type Orders } from "./depot.ts";
 import { Boss, Job, Worker } from "./jobs.ts";
 import { type EndsHistory, EXCUSES, LAWS } from "./laws.ts";
-import { type Call, draw, type JobPlan, type Step, type StreamPlan } from "./plan.ts";
+import { type Call, draw, type JobPlan, type Setup, type Step, type StreamPlan } from "./plan.ts";
 import { Transfer } from "./transfer.ts";
 
 /** Watches actors and reads streams across processes while faults happen. */
-export const ends: Checker<FleetSetup, Step> = {
+export const ends: Checker<Setup, Step> = {
   name: "ends",
   laws: { ...LAWS, ...FLEET_LAWS },
   excuses: EXCUSES,
   faults: [...FAULTS, "restart depot"],
   seeds: {
-    gate: [5006, 5011, 5013, 5014, 5056, 5077, 5084, 5091, 5094, 5108, 5139, 5147],
+    gate: [1, 4, 23, 27, 30, 41, 48, 51, 52, 73, 79, 82, 96],
     faultless: [1],
     slow: 300,
   },
   draw,
-  play: (plan, history) => new Scene(plan, history).play(),
+  play: (plan, history) => new Scene(plan, history).play(plan.steps),
 };
 
 /** A watch of an unknown name can take a minute. */
-const REST_MS = 70_000;
+const REST_MS_MAX = 70_000;
 
 /** An open stream delays a close by a third of its timeout. */
 const CLOSE_MS_MAX = 10_000 / 3;
@@ -35,34 +35,33 @@ const CLOSE_MS_MAX = 10_000 / 3;
 const DEPOTS_BY_KEY = entity<Depot>("depot");
 
 class Scene implements Workload {
-  readonly #steps: readonly Step[];
   readonly #fleet: Fleet;
   readonly #orders: Orders = { jobs: [], transfers: [] };
   readonly #depots: Map<Run, AddrOf<Depot>> = new Map();
 
-  constructor({ seed, setup, steps }: Plan<FleetSetup, Step>, history: EndsHistory) {
-    this.#steps = steps;
+  constructor({ seed, setup }: Plan<Setup, Step>, history: EndsHistory) {
     this.#fleet = new Fleet(seed, setup, history, this);
+    setLimits(this.#fleet, setup.limits);
   }
 
-  async play(): Promise<void> {
+  async play(steps: readonly Step[]): Promise<void> {
     const fleet = this.#fleet;
-    for (const step of this.#steps) {
+    for (const step of steps) {
       if (step.kind === "job") fleet.inProcess(step.at, step.host, (run) => this.#startJob(run, step));
       else if (step.kind === "stream") fleet.inProcess(step.at, step.host, (run) => this.#startTransfer(run, step));
       else if (step.kind === "restart depot") fleet.inProcess(step.at, step.host, (run) => this.#restartDepot(run));
       else fleet.at(step.at, () => fleet.inject(step));
     }
     await fleet.play();
-    await fleet.advance(REST_MS);
-    for (const order of [...this.#orders.jobs, ...this.#orders.transfers]) order.judgeRest();
+    const orders = () => [...this.#orders.jobs, ...this.#orders.transfers];
+    const restsUntil = fleet.sim.now + REST_MS_MAX;
+    do await fleet.advance(10_000); while (fleet.sim.now < restsUntil && !orders().every(({ isOver }) => isOver));
+    for (const order of orders()) order.judgeRest();
     const { living, history } = fleet;
     await fleet.close();
     for (const { name, leavesAt, endedAt } of living) {
       history.cover("nothing delays a close");
-      if (endedAt - leavesAt > CLOSE_MS_MAX) {
-        history.violate("nothing delays a close", `${name} was slow to exit`, name);
-      }
+      if (endedAt - leavesAt > CLOSE_MS_MAX) history.violate("nothing delays a close", `${name} was slow`, name);
     }
   }
 
@@ -106,6 +105,7 @@ class Scene implements Workload {
     const routes = {
       "download": () => ask(depot).download({ id }),
       "reply stream": () => ask(depot).replyStream({ id }),
+      "large reply": () => ask(depot).report({ id }).then(({ cover, stream }) => cover.cancel().then(() => stream)),
       "third node": () => ask(depot).fetch({ id, host: plan.third }),
       "round trip": () => ask(depot).echo({ stream: transfer.source(run) }),
       "upload": () => ask(depot).upload({ id, stream: transfer.source(run) }, { timeout: 20_000 }),

@@ -33,7 +33,7 @@ export class Depot extends MethodActor {
   hire({ id }: { id: number }, ctx: ContextOf<Depot>): AddrOf<Worker> {
     const job = this.#orders.jobs[id]!;
     // A worker whose order was lost ends by itself.
-    const worker = ctx.spawnChild(() => new Worker(job.plan), { idleTimeout: 20_000 });
+    const worker = ctx.spawnChild(() => new Worker(job), { idleTimeout: 20_000 });
     job.hired(worker, this.#run);
     return worker;
   }
@@ -44,6 +44,11 @@ export class Depot extends MethodActor {
 
   replyStream({ id }: { id: number }, ctx: ContextOf<Depot>): Chunks {
     return replyStream(ctx, () => this.download({ id }));
+  }
+
+  /** A reply that is sent in parts, and has a second stream. */
+  report({ id }: { id: number }): { text: string; cover: Chunks; stream: Chunks } {
+    return { text: "x".repeat(300_000), cover: ReadableStream.from([]), stream: this.download({ id }) };
   }
 
   upload({ id, stream }: { id: number; stream: Chunks }): LateReply<void> {
@@ -71,6 +76,6 @@ export class Depot extends MethodActor {
   }
 }
 
-const METHODS = ["hire", "download", "replyStream", "upload", "echo", "fetch", "fail"] as const;
+const METHODS = ["hire", "download", "replyStream", "report", "upload", "echo", "fetch", "fail"] as const;
 
 export const DEPOTS: Protocol<MessagesOf<Depot>> = protocol(Depot, METHODS);

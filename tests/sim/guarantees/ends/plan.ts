@@ -3,9 +3,13 @@
  * @module
  */
 
+import type { Limits } from "../messages/limits.ts";
+import { placesAround } from "../messages/plan.ts";
 import type { Dice } from "../runner/dice.ts";
 import { drawFault, type Fault, FAULTS } from "../world/faults.ts";
 import type { FleetSetup } from "../world/setup.ts";
+
+export type Setup = FleetSetup & { readonly limits: Limits };
 
 /** `host` calls the depot of `to`. */
 export interface Call {
@@ -20,8 +24,11 @@ export interface JobPlan extends Call {
   readonly kind: "job";
   readonly watches: "address" | "name";
   readonly watchAfterMs: number;
+  /** Whether the process also awaits `closed` of the same address. */
+  readonly awaitsClosed: boolean;
   readonly workMs: number;
   readonly results: number;
+  readonly sendsTo: "address" | "name";
   readonly awaitsResults: boolean;
   readonly resultBytes: number;
   /** How long the boss takes for each result. A slow one has a tiny mailbox. */
@@ -32,10 +39,11 @@ export interface JobPlan extends Call {
 /** A stream from or to a depot. */
 export interface StreamPlan extends Call {
   readonly kind: "stream";
-  readonly route: "download" | "reply stream" | "upload" | "told upload" | "round trip" | "third node";
+  readonly route: typeof DOWNLOADS[number] | "upload" | "told upload" | "round trip";
   readonly third: string;
   readonly chunks: number;
   readonly bytes: number;
+  readonly isBinary: boolean;
   readonly sourceMs: number;
   readonly readerMs: number;
   /** Whether the source fails after its last chunk. */
@@ -43,26 +51,23 @@ export interface StreamPlan extends Call {
   readonly cancelAfter: number | null;
 }
 
-interface DepotRestart {
-  readonly kind: "restart depot";
-  readonly at: number;
-  readonly host: string;
-}
+type DepotRestart = { readonly kind: "restart depot"; readonly at: number; readonly host: string };
 
 export type Step = Fault | DepotRestart | JobPlan | StreamPlan;
 
 /** Messages by key take no streams. */
-const DOWNLOADS = ["download", "reply stream", "third node"] as const;
+const DOWNLOADS = ["download", "reply stream", "large reply", "third node"] as const;
 
-export function draw(dice: Dice): { setup: FleetSetup; steps: Step[] } {
+export function draw(dice: Dice): { setup: Setup; steps: Step[] } {
   const paths = dice.some(["name", "name", "client", "key"]);
-  const setup: FleetSetup = {
+  const setup: Setup = {
     hosts: ["a", "b", "c", "d"].slice(0, dice.pick([3, 3, 4])),
     delayMs: dice.pick([1, 5, 30]),
     entities: paths.includes("key") ? dice.pick(["with store", "without store"]) : "none",
     hasServers: paths.includes("client"),
+    limits: dice.mostly({}, 0.25, [{ maxStreams: 2 }, { serverReceiveBytesMax: 300_000 }]),
   };
-  const { hosts } = setup;
+  const { hosts, delayMs } = setup;
   const kinds = dice.some([...FAULTS, "restart depot"]);
   const steps: Step[] = [];
   let at = 12_000;
@@ -70,29 +75,17 @@ export function draw(dice: Dice): { setup: FleetSetup; steps: Step[] } {
     at += dice.pick([20, 400, 3_000, 12_000]);
     const kind = dice.pick(kinds);
     const event = kind === "restart depot" ? { kind, at, host: dice.pick(hosts) } : drawFault(dice, kind, at, setup);
-    steps.push(event);
-    for (const call of drawCallsAround(dice, event, hosts, paths)) {
-      steps.push(dice.chance(0.5) ? drawJob(dice, call) : drawStream(dice, call, hosts));
+    // A job is still running at the event. Some calls come before the first fault, where the laws are strictest.
+    const running = { at: at - 500, host: dice.pick(hosts), to: event.host, path: dice.pick(paths) };
+    steps.push(event, { ...drawJob(dice, running), workMs: 4_000 });
+    for (const place of dice.times(12, placesAround(dice, event, hosts))) {
+      const call = { ...place, at: dice.mostly(place.at, 0.2, [7_000, 9_000]), path: dice.pick(paths) };
+      const step = dice.chance(0.5) ? drawJob(dice, call) : drawStream(dice, call, hosts);
+      // Those that run side by side share the connection's buffers, its limits and its flushes.
+      steps.push(...dice.times(dice.mostly(1, 0.15, [4]), (index) => ({ ...step, at: step.at + delayMs * index })));
     }
   }
   return { setup, steps };
-}
-
-/** Most calls involve the event's host. Some come before the first fault, where the laws are strictest. */
-function drawCallsAround(
-  dice: Dice,
-  event: Fault | DepotRestart,
-  hosts: readonly string[],
-  paths: readonly Call["path"][],
-): Call[] {
-  const endsAt = event.at + ("ms" in event ? event.ms ?? 0 : 0);
-  const moments = [event.at, event.at, endsAt, event.at + dice.below(12_000), 9_000];
-  return dice.times(12, () => {
-    const other = "peer" in event ? event.peer : dice.pick(hosts);
-    const [host, to] = dice.pick([[event.host, other], [other, event.host], [dice.pick(hosts), dice.pick(hosts)]]);
-    const offset = dice.pick([-2_000, -500, -100, -20, -3, 3, 100, 1_000]);
-    return { at: dice.pick(moments) + offset, host, to, path: dice.pick(paths) };
-  });
 }
 
 function drawJob(dice: Dice, call: Call): JobPlan {
@@ -101,17 +94,19 @@ function drawJob(dice: Dice, call: Call): JobPlan {
     ...call,
     watches: call.path === "client" ? "address" : dice.pick(["address", "address", "name"]),
     watchAfterMs: dice.pick([0, 0, 0, 30, 2_000]),
-    workMs: dice.pick([0, 20, 500, 4_000, 30_000]),
-    results: call.path === "client" ? 0 : dice.pick([0, 1, 5, 60]),
-    awaitsResults: dice.chance(0.5),
-    resultBytes: dice.mostly(0, 0.15, [70_000]),
-    bossMs: dice.pick([0, 0, 10]),
+    awaitsClosed: dice.chance(0.3),
+    workMs: dice.pick([0, 20, 200, 500, 4_000, 30_000]),
+    results: call.path === "client" ? 0 : dice.pick([0, 5, 60, 60, 150]),
+    sendsTo: dice.pick(["address", "name"]),
+    awaitsResults: dice.chance(0.3),
+    resultBytes: dice.mostly(0, 0.3, [70_000]),
+    bossMs: dice.pick([0, 10]),
     end: dice.pick(["stop", "throw", "drain"]),
   };
 }
 
 function drawStream(dice: Dice, call: Call, hosts: readonly string[]): StreamPlan {
-  const [chunks, bytes] = dice.pick([[0, 1], [3, 10], [40, 10], [300, 10], [20, 30_000]]);
+  const [chunks, bytes] = dice.pick([[0, 1], [3, 10], [40, 10], [300, 10], [20, 30_000], [4, 200_000]]);
   return {
     kind: "stream",
     ...call,
@@ -119,6 +114,7 @@ function drawStream(dice: Dice, call: Call, hosts: readonly string[]): StreamPla
     third: dice.pick(hosts),
     chunks,
     bytes,
+    isBinary: dice.chance(0.5),
     sourceMs: chunks > 100 ? 0 : dice.pick([0, 10, 200]),
     readerMs: chunks > 100 ? 0 : dice.pick([0, 0, 100]),
     fails: dice.chance(0.15),

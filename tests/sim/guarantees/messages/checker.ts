@@ -4,6 +4,7 @@ import { Fleet, FLEET_LAWS } from "../world/fleet.ts";
 import { Desks } from "./desks.ts";
 import { AFTERMATH_MS, EXCUSES, LAWS } from "./laws.ts";
 import { Ledger } from "./ledger.ts";
+import { setLimits } from "./limits.ts";
 import { judgeOrder, judgeOwners } from "./order.ts";
 import { judgeOutcomes } from "./outcomes.ts";
 import { draw, type Setup, simplify, type Step } from "./plan.ts";
@@ -17,30 +18,8 @@ export const messages: Checker<Setup, Step> = {
   faults: [...FAULTS, "failing reads", "stop desk"],
   seeds: {
     gate: [
-      5000,
-      5001,
-      5002,
-      5009,
-      5011,
-      5014,
-      5016,
-      5030,
-      5039,
-      5041,
-      5053,
-      5059,
-      5061,
-      5062,
-      5070,
-      5082,
-      5090,
-      5091,
-      5092,
-      5093,
-      5113,
-      5124,
-      5129,
-      5137,
+      ...[5001, 5002, 5009, 5011, 5014, 5016, 5030, 5039, 5041, 5061, 5062, 5090, 5092, 5113, 5124, 5129, 5137],
+      ...[15, 75, 85, 95, 125, 175, 185, 195],
     ],
     faultless: [1],
     slow: 300,
@@ -53,9 +32,10 @@ export const messages: Checker<Setup, Step> = {
   simplify,
   async play({ seed, setup, steps }, history) {
     const ledger = new Ledger(history);
-    const desks = new Desks(setup, ledger, history);
+    const desks = new Desks(setup, ledger);
     const senders = new Senders(ledger, history);
     const fleet = new Fleet(seed, setup, history, desks);
+    setLimits(fleet, setup.limits);
     for (const step of steps) {
       if (step.kind === "burst") {
         fleet.inProcess(step.at, step.host, (run) => senders.sendBurst(run, step));

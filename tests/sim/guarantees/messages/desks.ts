@@ -7,21 +7,26 @@ import {
   type AddrOf,
   type ContextOf,
   LateReply,
+  MailboxClosedError,
   type MessagesOf,
   MethodActor,
+  pool,
   Rejection,
   SupervisorStrategy,
 } from "@cinema/cinema";
+import type { ClusterEvent } from "@cinema/cinema/cluster";
 import { type Entities, type Entity, entity } from "@cinema/cinema/durable";
-import { type Protocol, protocol, type RemoteClient } from "@cinema/cinema/remote";
-import type { History } from "../runner/history.ts";
+import { type ClientEvent, type Protocol, protocol, type RemoteClient } from "@cinema/cinema/remote";
 import { follow } from "../world/fleet.ts";
 import type { Run, Workload } from "../world/run.ts";
-import type { Ledger } from "./ledger.ts";
+import { type Ledger, paddingOf } from "./ledger.ts";
 import type { DeskChange, Setup } from "./plan.ts";
 
 /** How long a late reply takes. */
 const LATE_REPLY_MS = 700;
+
+/** The error of a handler's own ask. Its outcome says nothing about the message that is being handled. */
+const FAILED_ASK = new MailboxClosedError("Another actor has ended", { target: "/other", messageType: "note" });
 
 /** Records each note in the ledger, and then works and ends as the note's draft says. */
 export class Desk extends MethodActor {
@@ -36,16 +41,16 @@ export class Desk extends MethodActor {
     this.#key = key;
   }
 
-  async note({ id }: { id: number; padding: string }, ctx: ContextOf<Desk>): Promise<number | LateReply<number>> {
+  async note({ id }: { id: number; padding: string }, ctx: ContextOf<Desk>): Promise<string | LateReply<string>> {
     const where = { run: this.#run, actor: ctx.address, key: this.#key };
-    const { burst: { workMs }, draft: { end } } = this.#ledger.handle(id, where);
+    const { burst: { workMs }, draft: { end, replyBytes = 8 } } = this.#ledger.handle(id, where);
     if (workMs > 0) await ctx.sleep(workMs);
-    if (end === "throw") throw new Error("A bug");
+    if (end === "throw") throw id % 2 === 0 ? new Error("A bug") : FAILED_ASK;
     if (end === "reject") throw new Rejection("No", id);
     if (end === "stop" && workMs > 0) ctx.stop();
-    if (end !== "late") return id;
-    const reply = new LateReply<number>();
-    this.#run.sleep(LATE_REPLY_MS).then(() => reply.resolve(id));
+    if (end !== "late") return paddingOf(id, replyBytes);
+    const reply = new LateReply<string>();
+    this.#run.sleep(LATE_REPLY_MS).then(() => reply.resolve(paddingOf(id, replyBytes)));
     return reply;
   }
 
@@ -53,10 +58,14 @@ export class Desk extends MethodActor {
     return ctx.address;
   }
 
+  register({ name, isPool }: { name: string; isPool: boolean }, { address }: ContextOf<Desk>): void {
+    if (this.#run.state === "up") this.#run.node.register(name, isPool ? pool([address]) : address, DESK_PROTOCOL);
+  }
+
   ping(): void {}
 }
 
-const METHODS = ["note", "address", "ping"] as const;
+const METHODS = ["note", "address", "register", "ping"] as const;
 const RESTART = SupervisorStrategy.restart(Infinity, 1_000);
 const MAILBOXES = { quick: {}, slow: { capacity: 2 } };
 
@@ -70,33 +79,28 @@ export const DESK_KINDS: Record<"quick" | "slow", Entity<MessagesOf<Desk>>> = {
 export class Desks implements Workload {
   readonly #setup: Setup;
   readonly #ledger: Ledger;
-  readonly #history: History;
   /** By the name of the process and the speed. */
   readonly #desks: Map<string, AddrOf<Desk>> = new Map();
 
-  constructor(setup: Setup, ledger: Ledger, history: History) {
+  constructor(setup: Setup, ledger: Ledger) {
     this.#setup = setup;
     this.#ledger = ledger;
-    this.#history = history;
   }
 
   started(run: Run): void {
     follow(run.system.events, (event) => {
       if (event.kind === "dead-letter") this.#ledger.deadLetter(event, event.reason, run);
     });
-    follow(run.node.events, (event) => {
-      if (event.kind === "dead-letter") this.#ledger.deadLetter(event, event.outcome, run);
-      if ("member" in event) this.#history.note("members", `${run.name}: ${event.member.id} is ${event.kind}`);
-    });
-    run.node.expose(Desk, METHODS);
-    run.server?.expose(Desk, METHODS);
-    this.#keepDesk(run, "quick");
-    this.#keepDesk(run, "slow");
+    this.connected(run.node, run);
+    for (const endpoint of [run.node, run.server]) endpoint?.expose(Desk, METHODS);
+    for (const speed of ["quick", "slow"] as const) this.#keepDesk(run, speed);
   }
 
-  connected(client: RemoteClient, run: Run): void {
-    follow(client.events, (event) => {
+  connected(endpoint: RemoteClient | Run["node"], run: Run): void {
+    if (this.#setup.ignoresEvents) return;
+    follow<ClientEvent | ClusterEvent>(endpoint.events, (event) => {
       if (event.kind === "dead-letter") this.#ledger.deadLetter(event, event.outcome, run);
+      if ("member" in event) this.#ledger.history.note("members", `${run.name}: ${event.member.id} is ${event.kind}`);
     });
   }
 
@@ -108,7 +112,7 @@ export class Desks implements Workload {
       entities.hostInMemory(DESK_KINDS[speed], factory, { ...options, ...MAILBOXES[speed] });
     }
     follow(entities.events, (event) => {
-      if (event.kind.startsWith("shard")) this.#history.note("shards", `${run.name}: ${JSON.stringify(event)}`);
+      if (event.kind.startsWith("shard")) this.#ledger.history.note("shards", `${run.name}: ${JSON.stringify(event)}`);
       if (event.kind === "delivery-failed") {
         this.#ledger.failedDelivery(`${event.entity}/${event.key}`, event.error, run);
       }
@@ -122,8 +126,8 @@ export class Desks implements Workload {
   /** Stops the slow desk of a process, or moves the name "moving" from the `living` ones to its quick desk. */
   change(run: Run, change: DeskChange, living: readonly Run[]): void {
     if (run.state !== "up") return;
-    this.#history.note("", JSON.stringify(change));
-    if (change.kind === "stop desk") this.#history.count("fault stop desk");
+    this.#ledger.history.note("", JSON.stringify(change));
+    if (change.kind === "stop desk") this.#ledger.history.count("fault stop desk");
     if (change.kind === "stop desk") return void run.system.stop(this.#desks.get(`${run.name} slow`)!, change);
     for (const other of living) other.process.clock.schedule(0, () => other.node.unregisterActor("moving"));
     run.process.clock.schedule(1, () => {

@@ -37,6 +37,11 @@ export interface Handling {
   readonly at: number;
 }
 
+/** A text that belongs to one message or chunk, so that a part of another one stands out. */
+export function paddingOf(id: number, bytes = 0): string {
+  return "".padEnd(bytes, `${id} `);
+}
+
 /** The receipts of a history. Each entry is also a line of that history. */
 export class Ledger {
   readonly receipts: Receipt[] = [];
@@ -44,45 +49,45 @@ export class Ledger {
   readonly handlings: Handling[] = [];
   /** The reports of lost messages of `trySend` by key, which do not say which message it was. */
   readonly failedDeliveries: { readonly key: string; readonly at: number }[] = [];
-  readonly #history: History;
+  readonly history: History;
 
   constructor(history: History) {
-    this.#history = history;
+    this.history = history;
   }
 
   send(sending: Pick<Receipt, "burst" | "draft" | "sender" | "lane">): Receipt {
     const { burst, draft, sender } = sending;
     const id = this.receipts.length;
-    const receipt = { ...sending, id, sentAt: this.#history.now(), handlings: [], deadLetters: [] };
+    const receipt = { ...sending, id, sentAt: this.history.now(), handlings: [], deadLetters: [] };
     this.receipts.push(receipt);
-    this.#history.note(`#${id}`, `${sender.name} sends by ${burst.path} to ${burst.to}: ${JSON.stringify(draft)}`);
+    this.history.note(`#${id}`, `${sender.name} sends by ${burst.path} to ${burst.to}: ${JSON.stringify(draft)}`);
     return receipt;
   }
 
   handle(id: number, where: Pick<Handling, "run" | "actor" | "key">): Receipt {
     const receipt = this.receipts[id]!;
-    const handling = { ...where, receipt, at: this.#history.now() };
+    const handling = { ...where, receipt, at: this.history.now() };
     receipt.handlings.push(handling);
     this.handlings.push(handling);
-    this.#history.note(`#${id}`, `is handled on ${where.run.name}`);
+    this.history.note(`#${id}`, `is handled on ${where.run.name}`);
     return receipt;
   }
 
   settle(receipt: Receipt, result: string, error?: unknown): void {
     receipt.result = result;
     receipt.error = error;
-    receipt.settledAt = this.#history.now();
-    this.#history.note(`#${receipt.id}`, `is ${result} ${error ?? ""}`);
+    receipt.settledAt = this.history.now();
+    this.history.note(`#${receipt.id}`, `is ${result} ${error ?? ""}`);
   }
 
   deadLetter({ message, error }: { message: object; error?: unknown }, word: string, run: Run): void {
     if (!("id" in message)) return;
     this.receipts[message.id as number]!.deadLetters.push(word);
-    this.#history.note(`#${message.id}`, `is a dead letter on ${run.name}: ${word} ${error ?? ""}`);
+    this.history.note(`#${message.id}`, `is a dead letter on ${run.name}: ${word} ${error ?? ""}`);
   }
 
   failedDelivery(key: string, error: unknown, run: Run): void {
-    this.failedDeliveries.push({ key, at: this.#history.now() });
-    this.#history.note(key, `${run.name} reports a failed delivery: ${error}`);
+    this.failedDeliveries.push({ key, at: this.history.now() });
+    this.history.note(key, `${run.name} reports a failed delivery: ${error}`);
   }
 }

@@ -3,12 +3,15 @@
  * @module
  */
 
+import type { Trouble } from "../world/fleet.ts";
 import { AFTERMATH_MS, type Evidence, type EXCUSES, violate } from "./laws.ts";
 import type { Handling } from "./ledger.ts";
-import { isByKey } from "./plan.ts";
+import { isByClient, isByKey } from "./plan.ts";
 
 /** A node that is paused for this long cannot stop its actors before their lease ends. */
-const LONG_PAUSE_MS = 5_000;
+function isLongPause({ kind, from, to }: Trouble): boolean {
+  return kind === "pause" && to - from >= 5_000;
+}
 
 export function judgeOrder(evidence: Evidence): void {
   const { ledger, history, setup } = evidence;
@@ -38,9 +41,14 @@ export function judgeOrder(evidence: Evidence): void {
 
 /** The exception that lets `overtaker` be handled before `late`, which was sent first. */
 function excuseOf(evidence: Evidence, late: Handling, overtaker: Handling): keyof typeof EXCUSES | undefined {
-  const { burst: { path }, sentAt } = late.receipt;
+  const { burst: { path }, sentAt, result } = late.receipt;
+  if (result === "cancelled" && !isByClient(path)) return "a cancelled ask is overtaken";
   if (!isByKey(path)) return undefined;
+  // An ask that has just timed out still counts on its server, which then refuses the next message.
+  if (evidence.setup.limits?.maxAsks !== undefined) return "a refused message by key is resent";
   if (hasPassedOn(evidence, late)) return "a message passes on to its key's next actor";
+  const wasHeldUp = overtaker.at - sentAt > 1_000 && evidence.fleet.troublesIn(sentAt, overtaker.at).some(isLongPause);
+  if (wasHeldUp) return "a key moves away from a paused node";
   const troubles = evidence.fleet.troublesIn(sentAt - AFTERMATH_MS, late.at);
   // Without a store, each side of a partition runs an actor of its own, also with `exclusive`.
   const isSplit = troubles.some(({ kind }) => kind === "partition" || kind === "pause");
@@ -65,17 +73,11 @@ export function judgeOwners(evidence: Evidence): void {
     const successors = new Map<object, Handling>();
     for (const [index, handling] of handlings.entries()) {
       const previous = handlings[index - 1];
-      if (previous !== undefined && previous.run !== handling.run) {
-        history.count("moves with a store");
-        successors.set(previous.actor, handling);
-      }
+      if (previous !== undefined && previous.run !== handling.run) successors.set(previous.actor, handling);
       const successor = successors.get(handling.actor);
       if (successor === undefined) continue;
-      const troubles = fleet.troublesIn(successor.at - AFTERMATH_MS, handling.at, [
-        handling.run.host,
-        successor.run.host,
-      ]);
-      if (troubles.some(({ kind, from, to }) => kind === "pause" && to - from >= LONG_PAUSE_MS)) {
+      const hosts = [handling.run.host, successor.run.host];
+      if (fleet.troublesIn(successor.at - AFTERMATH_MS, handling.at, hosts).some(isLongPause)) {
         history.excuse("two actors of one key overlap");
         continue;
       }

@@ -4,10 +4,11 @@
  */
 
 import { AskTimeoutError } from "@cinema/cinema";
+import { ConnectionLostError } from "@cinema/cinema/remote";
 import { isFirstStart } from "../world/calm.ts";
-import { AFTERMATH_MS, delays, type Evidence, violate } from "./laws.ts";
+import { AFTERMATH_MS, type Evidence, violate } from "./laws.ts";
 import type { Receipt } from "./ledger.ts";
-import { isByKey, keyOf } from "./plan.ts";
+import { isByClient, isByKey, keyOf } from "./plan.ts";
 
 /** The results and the reasons of dead letters which say that the handler has never begun. */
 const UNHANDLED = ["not-delivered", "closed", "full", "timeout", "aborted", "refused", "stopped"];
@@ -50,14 +51,14 @@ function judgeResult(evidence: Evidence, receipt: Receipt): void {
   if (denial) violate(evidence, "a dead letter is true", { receipt, text: `was reported as "${denial}", and handled` });
 }
 
-function timeoutOf({ draft: { timeout, way } }: Receipt): number {
-  return timeout ?? (way === "ask" ? ASK_TIMEOUT_MS : Infinity);
+function timeoutOf({ setup }: Evidence, { draft: { timeout, way } }: Receipt): number {
+  return timeout ?? (way === "ask" ? setup.limits?.askTimeout ?? ASK_TIMEOUT_MS : Infinity);
 }
 
 function judgeTimeout(evidence: Evidence, receipt: Receipt): void {
   const { fleet, history } = evidence;
   const { sender, sentAt, settledAt = sender.endedAt } = receipt;
-  const timeout = timeoutOf(receipt);
+  const timeout = timeoutOf(evidence, receipt);
   const tookMs = settledAt - sentAt;
   const text = `took ${tookMs} of ${timeout} ms`;
   if (receipt.result === undefined && sender.state === "left") {
@@ -81,32 +82,41 @@ function judgeDelay(evidence: Evidence, receipt: Receipt): void {
   const { draft, burst, sender, sentAt, settledAt = sender.endedAt, handlings: [handling] } = receipt;
   // An ask by key may have gone through a former owner.
   const hosts = handling === undefined || isByKey(burst.path) ? undefined : [sender.host, handling.run.host];
-  const mayBeDelayed = fleet.troublesIn(sentAt - AFTERMATH_MS, handling?.at ?? settledAt, hosts).some(delays);
+  const troubles = fleet.troublesIn(sentAt - AFTERMATH_MS, handling?.at ?? settledAt, hosts);
+  // While a server's receive buffer is full, further messages wait in the network too.
+  const mayBeDelayed = troubles.some(({ kind }) => !["start", "leave", "kill"].includes(kind)) ||
+    (isByClient(burst.path) && setup.limits?.receiveBytesMax !== undefined);
   if (!mayBeDelayed && receipt.error instanceof AskTimeoutError) history.cover("a server drops an expired ask");
   const roundTripMs = 2 * setup.delayMs + 10;
-  const overdueMs = (handling?.at ?? 0) - sentAt - timeoutOf(receipt);
+  const overdueMs = (handling?.at ?? 0) - sentAt - timeoutOf(evidence, receipt);
   if (overdueMs > 2 * roundTripMs + 10) {
     if (mayBeDelayed) history.excuse("a delayed ask is handled after its timeout");
     else violate(evidence, "a server drops an expired ask", { receipt, text: `was handled ${overdueMs} ms too late` });
   }
-  // The keys of a kind share their lanes, which the limits of slow actors describe.
-  const isQuick = burst.workMs === 0 && draft.end !== "late" && !isByKey(burst.path);
-  if (!isQuick || !fleet.troublesIn(sentAt - AFTERMATH_MS, settledAt).every(isFirstStart)) return;
-  history.cover("a slow actor slows only its senders");
-  if (settledAt - sentAt > 500 + 20 * roundTripMs) {
-    violate(evidence, "a slow actor slows only its senders", { receipt, text: `took ${settledAt - sentAt} ms` });
-  }
+  if (!fleet.troublesIn(sentAt - AFTERMATH_MS, settledAt).every(isFirstStart)) return;
+  history.cover("connections hold");
+  if (receipt.error instanceof ConnectionLostError) violate(evidence, "connections hold", { receipt, text: "failed" });
+  // Keys share lanes, and pass a slow one only within limits. The plans keep to those limits for the neighbours.
+  const mayShareLane = isByKey(burst.path) && !burst.to.startsWith("neighbour");
+  if (burst.workMs > 0 || draft.end === "late" || mayShareLane) return;
+  const isLimited = (setup.limits?.maxAsks ?? setup.limits?.receiveBytesMax) !== undefined;
+  if (!isLimited) history.cover("a slow actor slows only its senders");
+  if (settledAt - sentAt <= 500 + 20 * roundTripMs) return;
+  if (isLimited) history.excuse("a connection is at its limit");
+  else violate(evidence, "a slow actor slows only its senders", { receipt, text: `took ${settledAt - sentAt} ms` });
 }
 
 function judgeLosses(evidence: Evidence): void {
-  const { history, ledger } = evidence;
+  const { history, ledger, setup } = evidence;
   const failedDeliveries = [...ledger.failedDeliveries];
   // The log and the failed deliveries do not name a message, so each report is matched with one loss.
   let loggedCount = history.logged.filter(({ code }) => code === "tells-dropped")
-    .reduce((sum, { repeats = 1 }) => sum + repeats, 0);
+    .reduce((sum, { repeats, message }) => sum + (repeats ?? Number(/(\d+) tell/.exec(message)![1])), 0);
   for (const receipt of ledger.receipts) {
-    const { result, handlings, deadLetters, burst, draft, sentAt } = receipt;
-    if (result !== "sent" || handlings.length > 0) continue;
+    const { result, handlings, deadLetters, burst, draft, sender, sentAt, settledAt = Infinity } = receipt;
+    // The events of a process end during its shutdown.
+    const isOwed = result === "sent" || (draft.way === "doSend" && settledAt < sender.leavesAt);
+    if (!isOwed || handlings.length > 0) continue;
     if (!mayHaveDied(evidence, receipt)) history.cover("a lost tell is reported");
     if (deadLetters.length > 0) continue;
     const failure = failedDeliveries.findIndex(({ key, at }) => key === keyOf(burst) && at >= sentAt);
@@ -117,6 +127,8 @@ function judgeLosses(evidence: Evidence): void {
       history.excuse("a lost tell by key is only logged");
     } else if (isByKey(burst.path) && draft.way !== "doSend" && failure >= 0) {
       failedDeliveries.splice(failure, 1);
+    } else if (setup.ignoresEvents && loggedCount > 0) {
+      loggedCount--;
     } else {
       violate(evidence, "a lost tell is reported", { receipt, text: "is gone without a word" });
     }

@@ -3,9 +3,11 @@
  * @module
  */
 
+import { fnv1a } from "../../../../src/base/data/fnv1a.ts";
 import { type Dice, isDense } from "../runner/dice.ts";
 import { drawFault, type Fault, FAULTS } from "../world/faults.ts";
 import { type FleetSetup, STORE_HOST } from "../world/setup.ts";
+import type { Limits } from "./limits.ts";
 
 export const PATHS = [
   "name",
@@ -21,12 +23,19 @@ export const PATHS = [
 
 const WAYS = ["ask", "doSend", "trySend"] as const;
 
-export type Path = typeof PATHS[number];
+/** The messages by key from one node to another share this many ordered queues. */
+const LANES = 64;
+
+/** A new name is registered just before its burst, for the desk itself or for a pool that contains it. */
+export type Path = typeof PATHS[number] | "new name" | "new pool";
 
 export interface Setup extends FleetSetup {
   readonly isExclusive: boolean;
   /** Whether an actor by key restarts after a failure, instead of ending. */
   readonly restartsKeys: boolean;
+  readonly limits?: Limits;
+  /** Whether nobody reads the events of nodes and clients, so that their dead letters are logged. */
+  readonly ignoresEvents?: boolean;
 }
 
 /** One message of a burst. */
@@ -36,6 +45,7 @@ export interface Draft {
   readonly timeout?: number | undefined;
   readonly abortMs?: number | undefined;
   readonly bytes?: number | undefined;
+  readonly replyBytes?: number | undefined;
   readonly end?: "throw" | "reject" | "stop" | "late" | undefined;
 }
 
@@ -62,6 +72,8 @@ export type DeskChange =
 
 export type Step = Fault | DeskChange | Burst;
 
+type Disturbance = { kind: string; at: number; host: string; peer?: string; ms?: number | null };
+
 type Place = Pick<Burst, "at" | "host" | "to" | "path">;
 
 export function isByKey(path: Path): boolean {
@@ -83,6 +95,7 @@ export function keyOf(route: Route): string {
 
 export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } {
   if (isDense(seed)) return drawMoves(dice);
+  if (seed % 10 === 5) return drawOverload(dice);
   const paths = dice.some([...PATHS, "key"]);
   const setup: Setup = {
     hosts: ["a", "b", "c", "d"].slice(0, dice.pick([3, 3, 4])),
@@ -137,24 +150,59 @@ function drawMoves(dice: Dice): { setup: Setup; steps: Step[] } {
   return { setup, steps: [...faults, ...traffic([away, leaver], 7_000, 700, 28), ...traffic(others, 29_700, 25, 50)] };
 }
 
+/** Large messages and replies crowd every path of a fleet with low limits, first in peace and then around a fault. */
+function drawOverload(dice: Dice): { setup: Setup; steps: Step[] } {
+  const limits = dice.pick([
+    { frameBytesMax: 100_000, askTimeout: 2_000, outageTimeout: 300 },
+    { maxAsks: dice.pick([1, 3]) },
+    { maxWaiting: 20, sendBytesMax: 100_000 },
+    { receiveBytesMax: 20_000, serverReceiveBytesMax: 400_000 },
+  ]);
+  const hosts = ["a", "b", "c"];
+  const entities = dice.pick(["with store", "without store"]);
+  const options = { isExclusive: false, restartsKeys: true, limits, ignoresEvents: dice.chance(0.3) };
+  const setup: Setup = { hosts, delayMs: dice.pick([5, 30]), entities, hasServers: true, ...options };
+  const paths: Path[] = [...PATHS.filter((path) => path !== "moving name"), "new name", "new pool"];
+  const fault = drawFault(dice, dice.pick(FAULTS), 14_000, setup);
+  const inPeace = paths.map((path) => drawBurst(dice, { at: 8_000, host: "a", to: "b", path }, [70]));
+  const drawSize = () => dice.mostly(undefined, 0.08, [30_000, 70_000, 300_000]);
+  const bursts = [...inPeace, ...drawBurstsAround(dice, fault, hosts, paths)].map((burst) => ({
+    ...burst,
+    drafts: burst.drafts.map((draft) => ({ ...draft, bytes: drawSize(), replyBytes: drawSize() })),
+  }));
+  return { setup, steps: [...congestedLane("a"), ...congestedLane("c"), fault, ...bursts] };
+}
+
+/** A slow desk by key gets more than may be in flight to it, and then quick ones in the same lane are asked. */
+function congestedLane(host: string): Burst[] {
+  const [tells, ask] = congestion({ at: 2_500, host, to: "b", path: "key" }) as [Burst, Burst];
+  const laneOf = (route: Route) => fnv1a(keyOf(route)) % LANES;
+  const asks = Array.from({ length: 6 * LANES }, (_, index) => ({ ...ask, to: `neighbour${index}` }));
+  return [tells, ...asks.filter((burst) => laneOf(burst) === laneOf(tells))];
+}
+
 function drawEvent(dice: Dice, kind: (Fault | DeskChange)["kind"], at: number, setup: Setup): Fault | DeskChange {
   if (kind === "stop desk") return { kind, at, host: dice.pick(setup.hosts), drain: dice.chance(0.5) };
   if (kind === "take name") return { kind, at, host: dice.pick(setup.hosts) };
   return drawFault(dice, kind, at, setup);
 }
 
-/** The bursts crowd around the start and the end of the event, and most of them involve its host. */
-function drawBurstsAround(dice: Dice, event: Fault | DeskChange, hosts: readonly string[], paths: Path[]): Burst[] {
-  const { at, host } = event;
-  const peer = "peer" in event ? event.peer : undefined;
-  const endsAt = at + ("ms" in event ? event.ms ?? 0 : 0);
-  const moments = [at, at, endsAt, at + dice.below(12_000)];
-  const bursts = dice.times(8, () => {
+/** Gives a function that draws places. They crowd around the start and the end of the event, and around its host. */
+export function placesAround(dice: Dice, event: Disturbance, hosts: readonly string[]): () => Omit<Place, "path"> {
+  const { at, host, peer, ms } = event;
+  const moments = [at, at, at + (ms ?? 0), at + dice.below(12_000)];
+  return () => {
     const other = peer ?? dice.pick(hosts);
     const [from, to] = dice.pick([[host, other], [other, host], [dice.pick(hosts), dice.pick(hosts)]]);
     const offset = dice.pick([-1_500, -200, -30, -3, 0, 3, 30, 200, 1_000]);
-    return drawBurst(dice, { at: dice.pick(moments) + offset, host: from, to, path: dice.pick(paths) });
-  });
+    return { at: dice.pick(moments) + offset, host: from, to };
+  };
+}
+
+function drawBurstsAround(dice: Dice, event: Disturbance, hosts: readonly string[], paths: Path[]): Burst[] {
+  const { at, host, peer } = event;
+  const drawPlace = placesAround(dice, event, hosts);
+  const bursts = dice.times(8, () => drawBurst(dice, { ...drawPlace(), path: dice.pick(paths) }));
   const before = { at: at - 300, path: dice.pick(paths) };
   if (peer !== undefined) bursts.push(drawSteadyBurst(dice, { ...before, host, to: peer }));
   if (event.kind === "leave" || event.kind === "kill") {
@@ -186,10 +234,10 @@ function drawLostClaims(dice: Dice, at: number, { hosts, delayMs }: Setup): Step
   return [{ kind: "failing reads", at, host, share: 1, isEverywhere: false, ms }, ...bursts];
 }
 
-function drawBurst(dice: Dice, place: Place): Burst {
+function drawBurst(dice: Dice, place: Place, lengths: number[] = [1, 4, 12, 12, 70]): Burst {
   const ways = dice.chance(0.12) ? ["write" as const] : dice.some(WAYS);
   const gapMsMax = dice.pick([0, 0, 2, 40, 300]);
-  const drafts = dice.times(dice.pick([1, 4, 12, 12, 70]), () => ({
+  const drafts = dice.times(dice.pick(lengths), () => ({
     way: dice.pick(ways),
     gapMs: dice.below(gapMsMax + 1),
     timeout: dice.mostly(undefined, 0.3, [1, 20, 300, 2_000, 30_000]),

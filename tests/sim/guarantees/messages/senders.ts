@@ -3,7 +3,7 @@ import type { Fleet } from "../world/fleet.ts";
 import type { Run } from "../world/run.ts";
 import { type Desk, DESK_KINDS, DESK_PROTOCOL } from "./desks.ts";
 import type { MessagesHistory } from "./laws.ts";
-import type { Ledger, Receipt } from "./ledger.ts";
+import { type Ledger, paddingOf, type Receipt } from "./ledger.ts";
 import { type Burst, isByClient, isByKey, PATHS, type Route, speedOf } from "./plan.ts";
 
 type DeskRef = ActorRef<MessagesOf<Desk>>;
@@ -55,12 +55,12 @@ export class Senders {
     const known = this.#addresses.get(id);
     if (known !== undefined && (known as Partial<AddrOf<Desk>>).isAlive !== false) return known;
     const addr = await newAddress(run, route);
-    this.#addresses.set(id, addr);
+    if (!route.path.startsWith("new")) this.#addresses.set(id, addr);
     return addr;
   }
 
   async #send(addr: DeskRef, receipt: Receipt): Promise<void> {
-    const { draft: { way, timeout, abortMs }, sender, id } = receipt;
+    const { draft: { way, timeout, abortMs, replyBytes = 8 }, sender, id } = receipt;
     const abort = new AbortController();
     if (abortMs !== undefined) sender.sleep(abortMs).then(() => abort.abort());
     const options = { timeout, signal: abortMs === undefined ? undefined : abort.signal };
@@ -69,7 +69,7 @@ export class Senders {
       if (way === "doSend") return this.#ledger.settle(receipt, await addr.doSend(noteOf(receipt), options));
       const reply = await addr.send(noteOf(receipt), options);
       this.#history.cover("a reply is the ask's own");
-      if (reply !== id) this.#history.violate("a reply is the ask's own", `#${id} got ${reply}`, `#${id}`);
+      if (reply !== paddingOf(id, replyBytes)) this.#history.violate("a reply is the ask's own", `#${id}`, `#${id}`);
       this.#ledger.settle(receipt, "answered");
     } catch (error) {
       const result = error === abort.signal.reason ? "cancelled" : resultOf(error);
@@ -109,6 +109,12 @@ function newAddress(run: Run, route: Route): DeskRef | Promise<DeskRef> {
     case "sent address":
     case "client address":
       return ask(endpoint.remoteAddr(`${speed}-${to}`, DESK_PROTOCOL)).address();
+    case "new name":
+    case "new pool": {
+      const name = `desk-${run.dice.below(2 ** 30)}`;
+      return ask(endpoint.remoteAddr(`${speed}-${to}`, DESK_PROTOCOL)).register({ name, isPool: path === "new pool" })
+        .then(() => endpoint.remoteAddr(name, DESK_PROTOCOL));
+    }
     case "moving name":
       return run.cluster.remoteAddr("moving", DESK_PROTOCOL);
     case "group pool":
@@ -122,8 +128,8 @@ function newAddress(run: Run, route: Route): DeskRef | Promise<DeskRef> {
   }
 }
 
-function noteOf({ id, draft: { bytes = 0 } }: Receipt) {
-  return { type: "note", id, padding: "x".repeat(bytes) } as const;
+function noteOf({ id, draft: { bytes } }: Receipt) {
+  return { type: "note", id, padding: paddingOf(id, bytes) } as const;
 }
 
 /** What an error of a send says about its message, if anything. */

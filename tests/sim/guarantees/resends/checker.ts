@@ -1,4 +1,4 @@
-import { ask, type ContextOf, MessageError, MethodActor, tell } from "@cinema/cinema";
+import { ask, type ContextOf, MessageError, MethodActor, Rejection, tell } from "@cinema/cinema";
 import { type Entities, entity } from "@cinema/cinema/durable";
 import { STUCK_MS } from "../../../../src/durable/host/stuck_waits.ts";
 import { TERM_POLL_MS } from "../../../../src/durable/sharding/limits.ts";
@@ -26,7 +26,7 @@ export const resends: Checker<FleetSetup, Step> = {
     },
   },
   draw,
-  play: (plan, history) => new Scene(plan, history).play(),
+  play: (plan, history) => new Scene(plan, history).play(plan.steps),
 };
 
 class Tally extends MethodActor {
@@ -40,6 +40,7 @@ class Tally extends MethodActor {
   async add({ id }: { id: number }, ctx: ContextOf<Tally>): Promise<{ id: number; padding: string }> {
     const { workMs, replyLength } = this.#record(id);
     if (workMs > 0) await ctx.sleep(workMs);
+    if (id % 4 === 0) throw new Rejection("No", id);
     return { id, padding: "x".repeat(replyLength) };
   }
 }
@@ -47,20 +48,18 @@ class Tally extends MethodActor {
 const TALLIES = entity<Tally>("tally");
 
 class Scene implements Workload {
-  readonly #steps: readonly Step[];
   readonly #history: ResendsHistory;
   readonly #fleet: Fleet;
   readonly #receipts: Receipt[] = [];
 
-  constructor({ seed, setup, steps }: Plan<FleetSetup, Step>, history: ResendsHistory) {
-    this.#steps = steps;
+  constructor({ seed, setup }: Plan<FleetSetup, Step>, history: ResendsHistory) {
     this.#history = history;
     this.#fleet = new Fleet(seed, setup, history, this);
   }
 
-  async play(): Promise<void> {
+  async play(steps: readonly Step[]): Promise<void> {
     const fleet = this.#fleet;
-    for (const step of this.#steps) {
+    for (const step of steps) {
       if ("key" in step) fleet.inProcess(step.at, step.host, (run) => this.#call(run, step));
       else fleet.at(step.at, () => fleet.inject(step));
     }
@@ -106,9 +105,10 @@ class Scene implements Workload {
       }
       this.#history.note(`#${id}`, `is ${receipt.result}`);
     } catch (error) {
-      if (!(error instanceof MessageError)) throw error;
-      receipt.result = error.outcome;
-      this.#history.note(`#${id}`, `is ${error.outcome}: ${error}`);
+      if (error instanceof Rejection) Object.assign(receipt, { result: "answered", repliedId: error.detail });
+      else if (error instanceof MessageError) receipt.result = error.outcome;
+      else throw error;
+      this.#history.note(`#${id}`, `is ${receipt.result}: ${error}`);
     }
   }
 }

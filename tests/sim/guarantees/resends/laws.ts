@@ -10,7 +10,7 @@ import { type Call, TIMEOUT_MS_MAX } from "./plan.ts";
 
 export const LAWS = {
   "at most once": "A call without an idempotency key is never handled twice.",
-  "a call with a key is resent": "An ask with an idempotency key is answered although its connections are reset.",
+  "a call with a key is resent": "A call with an idempotency key gets through although its connections are reset.",
   "a resent call is recognized": "A node does not handle a call again that is resent to it.",
   "not-delivered is true": "A call that is refused or fails as not delivered was not handled in any of its attempts.",
   "a repeated key is handled": "An ask gets the reply to its own message, even if an earlier call had the same key.",
@@ -53,9 +53,9 @@ export function judge({ id, call, handledOn, result = "open", repliedId = id }: 
   else if (result === "answered") history.cover("a repeated key is handled");
   const troubles = fleet.troublesIn(0, call.at + call.timeout).filter((trouble) => !isFirstStart(trouble));
   const isOnlyReset = troubles.every(({ kind }) => kind === "reset" || kind === "resets");
-  if (isOnlyReset && call.kind === "ask" && call.idempotencyKey !== undefined && call.timeout === TIMEOUT_MS_MAX) {
+  if (isOnlyReset && call.idempotencyKey !== undefined && call.timeout === TIMEOUT_MS_MAX) {
     history.cover("a call with a key is resent", "a resent call is recognized");
-    if (result !== "answered") violate("a call with a key is resent");
+    if (handledOn.length === 0 || !["answered", "sent"].includes(result)) violate("a call with a key is resent");
   }
   if (UNDELIVERED.includes(result) && handledOn.length > 0) violate("not-delivered is true");
   if (repliedId !== id) violate("a repeated key is handled");
