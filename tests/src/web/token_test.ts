@@ -1,7 +1,12 @@
-// A token function that does not answer, or that renews its token late.
+// A token function that does not answer or that renews its token late, and the expiry of a login.
 
-import { assertEquals, assertStringIncludes } from "@std/assert";
-import { collect, Site, textsOf } from "./site.ts";
+import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
+import { ActorSystem } from "../../../mod.ts";
+import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
+import { ManualClock } from "../../../src/testing/mod.ts";
+import { host } from "./kinds.ts";
+import { collect, openGateway, Site, textsOf } from "./site.ts";
+import { Wire } from "./wire.ts";
 
 const NO_TOKEN = "Cannot get a token: the function has given no answer";
 const SAY = { type: "say", text: "Hi" } as const;
@@ -90,4 +95,22 @@ Deno.test("a revoked user's stream does not wait for a late token, even just aft
   site.api.disconnect("ada");
   await site.clock.advance(500);
   assertEquals(outcome(), "refused");
+});
+
+Deno.test("gateway.close() leaves no timer for the expiry of a login whose client never confirms the close", async () => {
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock });
+  const entities = await Entities.open(system, { store: new MemoryStore() });
+  host(entities);
+  const api = openGateway(entities, { authenticate: () => ({ id: "ada", expiresAt: Date.now() + 3_600_000 }) });
+  const wire = new Wire(api);
+  await wire.status;
+  wire.write({ op: "hello", token: "ada" });
+  await clock.settle();
+  wire.cut = () => {};
+
+  const closed = api.close().then(() => entities.close());
+  await clock.runUntilIdle({ maxMs: 60_000 });
+  await closed;
+  assertLess(clock.now(), 60_000);
 });
