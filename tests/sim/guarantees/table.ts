@@ -192,6 +192,7 @@ const DURABLE_ACTORS: Row[] = [
     says: "A change is persisted before its reply is sent",
     laws: [
       "durable_actors: a change is stored before its reply",
+      "durable_actors: a turn is stored whole",
       "durable_actors: a follower sees the stored events",
       "durable_actors: a projection sees the stored events",
     ],
@@ -265,6 +266,7 @@ const WORKFLOWS: Row[] = [
     says: "A started workflow continues until",
     laws: [
       "workflows: a started workflow ends",
+      "workflows: a rerun is not lost",
       "workflows: nothing is held",
       "workflows: a wait ends",
       "workflows: a wait outlasts a failed read",

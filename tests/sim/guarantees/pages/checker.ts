@@ -27,6 +27,7 @@ export const pages: Checker<ReplicasSetup, Step> = {
   seeds: {
     gate: [5002, 5003, 5007, 5010, 5026, 5030, 5038, 5042, 5052, 5059, 5445],
     faultless: [3],
+    found: { 5023: "A replica with new code closed before it knew its successor, so older code got its shard." },
     slow: 200,
   },
   draw,

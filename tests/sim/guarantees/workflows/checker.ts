@@ -62,12 +62,9 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
       const rules = { cron: `*/${TICK_SECONDS} * * * * *`, missed: "all", busy: setup.busy } as const;
       entities.schedule(Ticks, "t").set(rules).catch(ignore("Each replica sets the schedule"));
     },
+    isPlanned: isHeldByBug,
     reported(event) {
-      if (event.kind === "held" && `${event.error}`.includes(BUG)) {
-        // The replicas have just recorded this event as a violation of "nothing is held", but the plan has caused it.
-        history.violations.pop();
-        record.dossiers.get(event.key)!.isBugFixed = true;
-      }
+      if (event.kind === "held" && isHeldByBug(event)) record.dossiers.get(event.key)!.isBugFixed = true;
       if (event.kind !== "delivery-failed" || event.isRetried) return;
       record.dossiers.get(event.key)?.reported.add(event.messageType);
     },
@@ -78,6 +75,10 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
     },
     read: (edge) => read(edge.entities!, record, setup),
   });
+}
+
+function isHeldByBug({ error }: { readonly error: unknown }): boolean {
+  return `${error}`.includes(BUG);
 }
 
 /** A list reads only the store, so it wakes no workflow that has been forgotten. */

@@ -23,13 +23,19 @@ export const REPLICAS_LAWS: Readonly<Record<string, string>> = {
   "nothing is held": "No fault and no new release makes an actor or a workflow wait for an operator.",
 };
 
-export const REPLICAS_EXCUSES = { "a late message opens a connection": "If several nodes leave at the same time" };
+export const REPLICAS_EXCUSES = {
+  "a late message opens a connection": "If several nodes leave at the same time",
+  "a successor is not known yet": "closes within a second of its successor's start",
+};
 
 /** Replicas shut down only as a fault. */
 export const SHUTDOWN_LAWS: readonly string[] = ["a shutdown ends", "a shutdown leaves nothing"];
 
 /** Judges what was read at the end of a history. It has no other effect, so it can be called twice. */
 export type Verdict = (history: History) => void;
+
+/** The report that an actor or a workflow waits for an operator or for other code. */
+type Hold = Extract<DurableEvent, { kind: "held" | "unreadable" }>;
 
 /** What a checker runs on the replicas. */
 export interface Service {
@@ -38,6 +44,8 @@ export interface Service {
   /** Called for each replica, after `host`. */
   opened?(entities: Entities, run: Run): void;
   reported?(event: DurableEvent): void;
+  /** Whether the plan itself has caused this hold. */
+  isPlanned?(hold: Hold): boolean;
   closing?(run: Run): unknown;
   /** Runs on the steady replica, or on the only one, when the faults have ended, before the quiet time. */
   calmDown(edge: Run): Promise<unknown>;
@@ -54,6 +62,8 @@ const BRIEF_MS = 4_000;
 const READ_MS_MAX = 900_000;
 /** After this time, a node that has left closes a connection that it has opened since. */
 const LATE_IDLE_MS = 1_000;
+/** After this time, all nodes know which code a new replica runs. */
+const NEWS_MS = 1_000;
 
 /** The faults that can keep a node, or a link to it, silent for over a second. */
 const STALLS: readonly Trouble["kind"][] = [
@@ -187,13 +197,23 @@ export class Replicas {
     const text = JSON.stringify(event, (_, value) => value instanceof Error ? `${value}` : value);
     this.history.note("key" in event ? `${event.key}` : run.name, `${run.name} reports ${text}`);
     this.history.count(`event ${event.kind}`);
-    if (event.kind === "held" || event.kind === "unreadable") {
-      this.history.violate("nothing is held", `${event.key}: ${event.error}`, event.key);
-    }
+    if (event.kind === "held" || event.kind === "unreadable") this.#judgeHold(event);
     if (event.kind === "shard-given-up" || event.kind === "shard-lost") {
       for (const start of this.#waitingForMove.splice(0)) start();
     }
     this.#service.reported?.(event);
+  }
+
+  #judgeHold(hold: Hold): void {
+    if (this.#service.isPlanned?.(hold)) return;
+    const { runs, troubles } = this.fleet;
+    const hasLeftEarly = ({ leavesAt, release }: Run) =>
+      release > 0 && leavesAt <= this.now && this.now < leavesAt + RECOVERY_MS &&
+      troubles.some(({ kind, to }) => kind === "start" && to <= leavesAt && leavesAt < to + NEWS_MS);
+    if (`${hold.error}`.includes("written by newer code") && runs.some(hasLeftEarly)) {
+      return this.history.excuse("a successor is not known yet");
+    }
+    this.history.violate("nothing is held", `${hold.key}: ${hold.error}`, hold.key);
   }
 }
 
