@@ -102,7 +102,7 @@ Deno.test("gateway.close() leaves no timer for the expiry of a login whose clien
   await using system = new ActorSystem({ clock });
   const entities = await Entities.open(system, { store: new MemoryStore() });
   host(entities);
-  const api = openGateway(entities, { authenticate: () => ({ id: "ada", expiresAt: Date.now() + 3_600_000 }) });
+  const api = openGateway(entities, { authenticate: () => ({ id: "ada", expiresAt: clock.now() + 3_600_000 }) });
   const wire = new Wire(api);
   await wire.status;
   wire.write({ op: "hello", token: "ada" });
