@@ -53,7 +53,7 @@ const ACTORS: Row[] = [
   },
   {
     says: "An accepted message is handled",
-    laws: ["local: an accepted message is handled", "local: a lost tell is reported"],
+    laws: ["local: an accepted message is handled", "local: a lost tell is reported", "messages: connections hold"],
   },
   {
     says: "Every ask settles within its timeout",
@@ -69,7 +69,7 @@ const ACTORS: Row[] = [
   {
     says: "A slow actor slows down only its own senders",
     laws: ["messages: a slow actor slows only its senders"],
-    reason: "The histories stay far below the limits of a connection and a server, which take megabytes to reach.",
+    reason: "The histories reach only lowered limits, because the default ones take megabytes to reach.",
     tests: ["tests/remote/backpressure_test.ts", "tests/src/durable/host/slow_actors_test.ts"],
   },
   {

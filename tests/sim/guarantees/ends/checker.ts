@@ -1,18 +1,18 @@
 import { type ActorRef, type AddrOf, ask, type MessagesOf, SupervisorStrategy, tell } from "@cinema/cinema";
 import { type Entities, entity } from "@cinema/cinema/durable";
-import { setLimits } from "../messages/limits.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import { FAULTS } from "../world/faults.ts";
 import { Fleet, FLEET_LAWS } from "../world/fleet.ts";
 import type { Run, Workload } from "../world/run.ts";
+import type { FleetSetup } from "../world/setup.ts";
 import { Depot, DEPOTS, type Orders } from "./depot.ts";
 import { Boss, Job, Worker } from "./jobs.ts";
 import { type EndsHistory, EXCUSES, LAWS } from "./laws.ts";
-import { type Call, draw, type JobPlan, type Setup, type Step, type StreamPlan } from "./plan.ts";
+import { type Call, draw, type JobPlan, type Step, type StreamPlan } from "./plan.ts";
 import { Transfer } from "./transfer.ts";
 
 /** Watches actors and reads streams across processes while faults happen. */
-export const ends: Checker<Setup, Step> = {
+export const ends: Checker<FleetSetup, Step> = {
   name: "ends",
   laws: { ...LAWS, ...FLEET_LAWS },
   excuses: EXCUSES,
@@ -39,9 +39,8 @@ class Scene implements Workload {
   readonly #orders: Orders = { jobs: [], transfers: [] };
   readonly #depots: Map<Run, AddrOf<Depot>> = new Map();
 
-  constructor({ seed, setup }: Plan<Setup, Step>, history: EndsHistory) {
+  constructor({ seed, setup }: Plan<FleetSetup, Step>, history: EndsHistory) {
     this.#fleet = new Fleet(seed, setup, history, this);
-    setLimits(this.#fleet, setup.limits);
   }
 
   async play(steps: readonly Step[]): Promise<void> {

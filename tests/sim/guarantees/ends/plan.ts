@@ -3,13 +3,10 @@
  * @module
  */
 
-import type { Limits } from "../messages/limits.ts";
 import { placesAround } from "../messages/plan.ts";
 import type { Dice } from "../runner/dice.ts";
 import { drawFault, type Fault, FAULTS } from "../world/faults.ts";
 import type { FleetSetup } from "../world/setup.ts";
-
-export type Setup = FleetSetup & { readonly limits: Limits };
 
 /** `host` calls the depot of `to`. */
 export interface Call {
@@ -58,9 +55,9 @@ export type Step = Fault | DepotRestart | JobPlan | StreamPlan;
 /** Messages by key take no streams. */
 const DOWNLOADS = ["download", "reply stream", "large reply", "third node"] as const;
 
-export function draw(dice: Dice): { setup: Setup; steps: Step[] } {
+export function draw(dice: Dice): { setup: FleetSetup; steps: Step[] } {
   const paths = dice.some(["name", "name", "client", "key"]);
-  const setup: Setup = {
+  const setup: FleetSetup = {
     hosts: ["a", "b", "c", "d"].slice(0, dice.pick([3, 3, 4])),
     delayMs: dice.pick([1, 5, 30]),
     entities: paths.includes("key") ? dice.pick(["with store", "without store"]) : "none",

@@ -4,7 +4,6 @@ import { Fleet, FLEET_LAWS } from "../world/fleet.ts";
 import { Desks } from "./desks.ts";
 import { AFTERMATH_MS, EXCUSES, LAWS } from "./laws.ts";
 import { Ledger } from "./ledger.ts";
-import { setLimits } from "./limits.ts";
 import { judgeOrder, judgeOwners } from "./order.ts";
 import { judgeOutcomes } from "./outcomes.ts";
 import { draw, type Setup, simplify, type Step } from "./plan.ts";
@@ -35,7 +34,6 @@ export const messages: Checker<Setup, Step> = {
     const desks = new Desks(setup, ledger);
     const senders = new Senders(ledger, history);
     const fleet = new Fleet(seed, setup, history, desks);
-    setLimits(fleet, setup.limits);
     for (const step of steps) {
       if (step.kind === "burst") {
         fleet.inProcess(step.at, step.host, (run) => senders.sendBurst(run, step));

@@ -7,7 +7,6 @@ import { fnv1a } from "../../../../src/base/data/fnv1a.ts";
 import { type Dice, isDense } from "../runner/dice.ts";
 import { drawFault, type Fault, FAULTS } from "../world/faults.ts";
 import { type FleetSetup, STORE_HOST } from "../world/setup.ts";
-import type { Limits } from "./limits.ts";
 
 export const PATHS = [
   "name",
@@ -33,7 +32,6 @@ export interface Setup extends FleetSetup {
   readonly isExclusive: boolean;
   /** Whether an actor by key restarts after a failure, instead of ending. */
   readonly restartsKeys: boolean;
-  readonly limits?: Limits;
   /** Whether nobody reads the events of nodes and clients, so that their dead letters are logged. */
   readonly ignoresEvents?: boolean;
 }

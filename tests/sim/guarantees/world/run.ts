@@ -82,7 +82,8 @@ export class Run {
     this.dice = new Dice(Math.floor(process.random.next() * 2 ** 30));
     this.storeLink = new StoreLink(process, this.dice);
     const clock = countingClock(skewed(process.clock, this.dice, around.setup));
-    this.options = { ...process, clock, transport: tapped(process.transport, process.clock, this.taps) };
+    const transport = tapped(process.transport, process.clock, this.taps);
+    this.options = { ...around.setup.limits, ...process, clock, transport };
     this.system = new ActorSystem({ ...this.options, onUnobservedFailure: (failure) => this.reported(failure) });
     this.node = new ClusterNode(process.host, process.addr, this.options);
     this.cluster = new ClusterClient(this.node);

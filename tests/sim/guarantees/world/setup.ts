@@ -3,6 +3,8 @@
  * @module
  */
 
+import type { BindOptions, ConnectOptions } from "@cinema/cinema/remote";
+
 /** The hosts of a fleet, and what each of them runs. */
 export interface FleetSetup {
   readonly hosts: readonly string[];
@@ -19,6 +21,8 @@ export interface FleetSetup {
   /** After this time, a node that reaches no other starts a cluster of its own. By default, it keeps waiting. */
   readonly firstAfterMs?: number;
   readonly store?: StoreSetup;
+  /** Lowered limits of every node, server and client, so that little traffic reaches them. */
+  readonly limits?: Partial<ConnectOptions & BindOptions>;
 }
 
 /** The store that the hosts share. */
