@@ -10,7 +10,7 @@ export const local: Checker<Setup, Step> = {
   excuses: EXCUSES,
   faults: ["throw", "hang", "stop"],
   lawsOfFaults: ["a stop ends in time"],
-  seeds: { gate: [...firstSeeds(600), 690], slow: 1_000 },
+  seeds: { gate: [...firstSeeds(600), 690, 1431], slow: 1_000 },
   draw,
   simplify,
   play: ({ setup, steps }, history) => new Scene(setup, history).play(steps),

@@ -141,7 +141,7 @@ function drawBlueprint(palette: Palette, index: number): Blueprint {
     parent: index > 0 && dice.chance(0.6) ? dice.below(index) : undefined,
     strategy: dice.pick(["stop", "resume", "escalate", "restart", "restart", "backOff", "giveUp"]),
     options: {
-      capacity: dice.pick([1, 2, 256]),
+      capacity: dice.pick([1, 2, 4, 256]),
       maxWaiting: dice.pick([2, 10_000, 10_000]),
       children: dice.pick(["one-for-one", "one-for-all", "rest-for-one"]),
       stopOrder: dice.pick(["last-first", "together"]),

@@ -30,6 +30,7 @@ export const TEAM = "team";
 export function draw(dice: Dice, seed: number): { setup: FleetSetup; steps: Step[] } {
   const hosts = ["a", "b", "c", "d", "e", "f"].slice(0, dice.pick([3, 4, 4, 6]));
   const setup: FleetSetup = { hosts, delayMs: dice.pick([1, 5, 30]), entities: "none", hasServers: false };
+  if (seed % 20 === 19) return { setup: { ...setup, seeds: ["a"] }, steps: drawSeedlessSplit(dice, hosts) };
   const kinds = dice.some([...FAULTS, "leave", "leave", "backlog", "backlog"]);
   const steps: Step[] = [];
   let at = 5_000;
@@ -38,6 +39,15 @@ export function draw(dice: Dice, seed: number): { setup: FleetSetup; steps: Step
     steps.push(drawTrouble(dice, dice.pick(kinds), at, setup), ...dice.times(4, () => drawNameChange(dice, at, hosts)));
   }
   return { setup, steps: seed % 3 === 0 ? [...steps, ...drawBustle(dice, steps, hosts)] : steps };
+}
+
+/** The only seed dies for good, so the sides of a long partition must find each other again by themselves. */
+function drawSeedlessSplit(dice: Dice, [seed, host, ...others]: readonly string[]): Step[] {
+  return [
+    { kind: "kill", at: 5_000, host: seed!, isSilent: dice.chance(0.5), ms: null },
+    { kind: "partition", at: 8_000, host: host!, from: others, isOneWay: false, ms: dice.pick([25_000, 60_000]) },
+    ...dice.times(8, () => drawNameChange(dice, 20_000, [host!, ...others])),
+  ];
 }
 
 /** Draws calls, a team, a quick restart, contested names, and more names than a page or a log of removals holds. */

@@ -194,10 +194,12 @@ class Interpreter {
   /** The steps ignore their signals, so their attempts can overlap. */
   async #work(id: string, { ms, failures, sends, saves, isRejected, overrunMs }: Task, step: StepContext) {
     const isFailing = step.attempt <= failures;
+    // A step that fails twice first gives up on a message, which may still be handled.
+    const options = failures === 2 && step.attempt === 1 ? { timeout: 3 } : {};
     for (let index = saves ? step.saved as number ?? 0 : 0; index < sends; index++) {
       const ledger = ask(step.at(Ledgers, LEDGERS[(id.length + Math.floor(index / 2)) % LEDGERS.length]!));
       const message = { id: `${id} #${index}` };
-      this.#record.learnReply(message.id, await (id.length % 2 === 0 ? ledger.add(message) : ledger.addAsync(message)));
+      this.#record.learnReply(message.id, await ledger[id.length % 2 === 0 ? "add" : "addAsync"](message, options));
       if (isFailing && index === 1 && ms < 300) throw new Error("Flaky");
       if (saves && index % 2 === 0) await step.save(index + 1);
       await this.#run.sleep(ms / 4);

@@ -103,13 +103,13 @@ export class Run {
     return new Promise((resolve) => this.process.clock.schedule(ms, resolve));
   }
 
-  /** Starts what the setup asks for, with `hosts` as the seeds and the servers to connect to. */
+  /** Starts what the setup asks for, with `hosts` as the default seeds and the servers to connect to. */
   async boot(hosts: readonly string[]): Promise<void> {
     const { setup, workload, store } = this.#surroundings;
     if (setup.hasServers) this.server = await RemoteServer.bind(`${this.host}:8000`, this.options);
     workload.started?.(this);
     for (const host of setup.hasServers ? hosts : []) if (host !== this.host) this.#connect(host);
-    const seeds = hosts.map((host) => `${host}:7000`);
+    const seeds = (setup.seeds ?? hosts).map((host) => `${host}:7000`);
     await this.#retry("join", () => this.node.join(seeds, { firstAfter: setup.firstAfterMs }));
     if (setup.entities !== "none") {
       const options = {

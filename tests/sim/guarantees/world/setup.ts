@@ -18,6 +18,8 @@ export interface FleetSetup {
   readonly steadyHost?: string;
   /** With `"offset"`, the clocks are up to a day apart. With `"drifting"`, some also run too fast or too slowly. */
   readonly clocks?: "equal" | "offset" | "drifting";
+  /** The hosts that a new node contacts. By default, these are all hosts that should be running. */
+  readonly seeds?: readonly string[];
   /** After this time, a node that reaches no other starts a cluster of its own. By default, it keeps waiting. */
   readonly firstAfterMs?: number;
   readonly store?: StoreSetup;
