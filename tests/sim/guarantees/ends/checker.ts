@@ -1,5 +1,6 @@
 import { type ActorRef, type AddrOf, ask, type MessagesOf, SupervisorStrategy, tell } from "@cinema/cinema";
 import { type Entities, entity } from "@cinema/cinema/durable";
+import { HEARTBEAT_MS, SILENCE_MS } from "../../../../remote/limits.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import { FAULTS } from "../world/faults.ts";
 import { Fleet, FLEET_LAWS } from "../world/fleet.ts";
@@ -55,6 +56,10 @@ class Scene implements Workload {
     const orders = () => [...this.#orders.jobs, ...this.#orders.transfers];
     const restsUntil = fleet.sim.now + REST_MS_MAX;
     do await fleet.advance(10_000); while (fleet.sim.now < restsUntil && !orders().every(({ isOver }) => isOver));
+    // A close waits for a connection to a process that has died silently, until that connection counts as lost.
+    while (fleet.troublesIn(fleet.sim.now - SILENCE_MS - HEARTBEAT_MS, fleet.sim.now).length > 0) {
+      await fleet.advance(1_000);
+    }
     for (const order of orders()) order.judgeRest();
     const { living, history } = fleet;
     await fleet.close();
