@@ -17,7 +17,7 @@ export const members: Checker<FleetSetup, Step> = {
   lawsOfFaults: ["the dead are declared down"],
   seeds: {
     gate: [
-      19,
+      39,
       5000,
       5002,
       5005,
