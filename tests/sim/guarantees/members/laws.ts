@@ -87,6 +87,7 @@ function judgeDown(fleet: Fleet, history: MembersHistory, observer: Run, host: s
   const leaver = runs.findLast(({ leavesAt }) => leavesAt <= now && leavesAt > now - AFTERMATH_MS);
   if (leaver === undefined) return history.violate("a healthy node is not down", text, ...about);
   const mayHaveMissed = fleet.troublesBetween(leaver.leavesAt, now, observer.host, host)
+    .filter(({ kind, from, to }) => kind !== "stall" || to - from > HARMLESS_MS)
     .some((trouble) => ["forget", "partition", "stall"].includes(trouble.kind) || isLongPause(trouble, observer.host));
   if (mayHaveMissed) return history.excuse("an observer misses a leave");
   // The only nodes that know the earlier identity may be busy or paused, and so tell the restarted one late.

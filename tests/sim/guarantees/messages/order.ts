@@ -48,7 +48,8 @@ function excuseOf(evidence: Evidence, late: Handling, overtaker: Handling): keyo
   if (mayBeRefused(evidence, late)) return "a refused message by key is resent";
   if (hasPassedOn(evidence, late)) return "a message passes on to its key's next actor";
   const wasHeldUp = overtaker.at - sentAt > 1_000 && evidence.fleet.troublesIn(sentAt, overtaker.at).some(isLongPause);
-  if (wasHeldUp) return "a key moves away from a paused node";
+  const hasMoved = evidence.ledger.handlings.some(({ key, run }) => key === late.key && run !== overtaker.run);
+  if (wasHeldUp && hasMoved) return "a key moves away from a paused node";
   const troubles = evidence.fleet.troublesIn(sentAt - AFTERMATH_MS, late.at);
   // Without a store, each side of a partition runs an actor of its own, also with `exclusive`.
   const isSplit = troubles.some(({ kind }) => kind === "partition" || kind === "pause");

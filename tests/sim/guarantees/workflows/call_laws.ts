@@ -5,7 +5,7 @@
 
 import type { History } from "../runner/history.ts";
 import type { Law } from "./laws.ts";
-import { NOTE_TYPES, rejects, type Setup } from "./plan.ts";
+import { needsQueue, NOTE_TYPES, rejects, type Setup } from "./plan.ts";
 import { type Dossier, keyOf, type WorkflowRecord } from "./record.ts";
 
 type Judged = History<Law>;
@@ -39,7 +39,8 @@ export function checkEnd(history: Judged, dossier: Dossier, end: End, { timeout,
   const { key, job, parent, isCancelled, waits } = dossier;
   if (isCancelled) history.cover("an accepted cancel undoes");
   if (isCancelled && end === "done") history.violate("an accepted cancel undoes", `${key} is done`, key);
-  const mayBeCancelled = dossier.mayHaveGot("cancel") || dossier.mayHaveGot("terminate") || "busy" in queue;
+  const mayMeetBusyQueue = "busy" in queue && needsQueue(job);
+  const mayBeCancelled = dossier.mayHaveGot("cancel") || dossier.mayHaveGot("terminate") || mayMeetBusyQueue;
   const hasReason = mayBeCancelled || parent?.is === "call" || timeout !== null || rejects(job);
   if (!hasReason) history.cover("nothing is undone without a reason");
   if (end === "undone" && !hasReason) history.violate("nothing is undone without a reason", `${key} is undone`, key);

@@ -17,7 +17,7 @@ import { placeOrder } from "./clients.ts";
 import { LAWS } from "./laws.ts";
 import { draw, type Setup, simplify, type Step } from "./plan.ts";
 import { checkLimits, checkSchedule, isPastFaults, TICK_SECONDS } from "./queue_laws.ts";
-import { WorkflowRecord } from "./record.ts";
+import { type Dossier, WorkflowRecord } from "./record.ts";
 import { StepJudge } from "./step_laws.ts";
 import { BUG, hostWorkflows, KINDS, LEDGERS, Ledgers, Reruns, Ticks, TIMES } from "./workflows.ts";
 
@@ -108,6 +108,11 @@ async function read(entities: Entities, record: WorkflowRecord, setup: Setup): P
     if (statuses.get(key) === "done") record.learn(await entities.at(KINDS[job.kind], key).result(PATIENT));
   }
   const { running, waiting, idle = 0, runningKeys } = await entities.queue(KINDS.queued, PATIENT);
+  // A workflow that is terminated undoes nothing, and nor do the children that it has called.
+  const mayBeTerminated = ({ key, parent }: Dossier): boolean =>
+    parent === undefined
+      ? record.dossiers.get(key)!.mayHaveGot("terminate") && statuses.get(key) !== "done"
+      : parent.is === "call" && mayBeTerminated(record.dossiers.get(parent.key)!);
   return (history) => {
     const steps = new StepJudge(history, record, handled);
     for (const dossier of record.dossiers.values()) {
@@ -118,8 +123,7 @@ async function read(entities: Entities, record: WorkflowRecord, setup: Setup): P
       if (!isEnd(status)) continue;
       checkEnd(history, dossier, status, setup);
       checkMessages(history, record, dossier, status);
-      // A workflow that is terminated undoes nothing, and nor do its children.
-      if (record.dossiers.get(dossier.key.split("/")[0]!)!.mayHaveGot("terminate")) continue;
+      if (mayBeTerminated(dossier)) continue;
       steps.checkEffects(dossier, status);
       steps.checkChild(dossier, status, statuses.get(dossier.parent?.key ?? ""));
     }

@@ -147,6 +147,11 @@ export function tasksOf(action: Action): readonly Task[] {
   return "parts" in action ? action.parts : [];
 }
 
+/** Whether a program, or one that it calls, runs in the queue. */
+export function needsQueue({ kind, actions }: Job): boolean {
+  return kind === "queued" || actions.some((action) => action.is === "call" && needsQueue(action.job));
+}
+
 /** Whether a program, or one that it calls, has a step that rejects or a call that can time out. */
 export function rejects({ actions }: Job): boolean {
   return actions.some((action) =>

@@ -40,7 +40,8 @@ export class StepJudge {
       }
       if (attempts.filter(({ hasSucceeded }) => hasSucceeded).length < 2) continue;
       const dossier = this.#record.dossiers.get(keyOf(id))!;
-      const hasTimeout = dossier.job.actions.flatMap(tasksOf).some(({ overrunMs }) => overrunMs !== null);
+      const task = dossier.job.actions.flatMap(tasksOf).find(({ name }) => id.endsWith(` ${name}`));
+      const hasTimeout = task !== undefined && task.overrunMs !== null;
       if (hasTimeout || dossier.mayHaveGot("retry")) continue;
       if (this.#record.replicas.setup.weather === "calm") this.#violate("a shutdown repeats no step", id, "ran twice");
     }

@@ -206,10 +206,12 @@ export class Replicas {
 
   #judgeHold(hold: Hold): void {
     if (this.#service.isPlanned?.(hold)) return;
-    const { runs, troubles } = this.fleet;
-    const hasLeftEarly = ({ leavesAt, release }: Run) =>
-      release > 0 && leavesAt <= this.now && this.now < leavesAt + RECOVERY_MS &&
-      troubles.some(({ kind, to }) => kind === "start" && to <= leavesAt && leavesAt < to + NEWS_MS);
+    const { runs, living } = this.fleet;
+    const hasLeftEarly = ({ leavesAt, release }: Run) => {
+      if (leavesAt > this.now || leavesAt + RECOVERY_MS < this.now) return false;
+      const heirs = living.filter((other) => other.release >= release && other.leavesAt > leavesAt);
+      return heirs.every(({ host }) => this.fleet.troublesIn(leavesAt - NEWS_MS, Infinity, [host]).some(isStart));
+    };
     if (`${hold.error}`.includes("written by newer code") && runs.some(hasLeftEarly)) {
       return this.history.excuse("a successor is not known yet");
     }
@@ -223,6 +225,10 @@ export class Replicas {
  */
 function releaseProcesses(): void {
   for (const listener of process.listeners("exit")) listener(0);
+}
+
+function isStart({ kind }: Trouble): boolean {
+  return kind === "start";
 }
 
 function findsFault(verdict: Verdict): boolean {
