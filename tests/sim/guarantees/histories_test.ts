@@ -8,7 +8,7 @@ import { faultlessPlanOf, planOf, play } from "./runner/play.ts";
 import { firstViolations, report } from "./runner/report.ts";
 
 for (const checker of CHECKERS) {
-  test(`the gate's histories of ${checker.name} obey its laws, and reach each of its faults and laws`, async () => {
+  test(`the gate's histories of ${checker.name} obey its laws, and reach its faults, calls and laws`, async () => {
     const { gate, faultless = [] } = checker.seeds;
     const plans = seedsOf(checker, gate).map((seed) => planOf(checker, seed));
     const reached = new Set<string>();
@@ -18,12 +18,13 @@ for (const checker of CHECKERS) {
       if (reports.length > 0) throw new Error(reports.join("\n\n") + (plans.includes(plan) ? "" : " --faultless"));
       const counted = [...played.history.counts.keys()];
       const faults = counted.filter((name) => name.startsWith("fault "));
-      for (const fault of faults) reached.add(fault);
+      for (const name of counted) reached.add(name);
       for (const name of counted) reached.add(`${name}, ${faults.length > 0 ? "with" : "without"} faults`);
     }
     const laws = Object.keys(checker.laws);
     const wanted = [
       ...checker.faults.map((kind) => `fault ${kind}`),
+      ...(checker.calls ?? []).map((method) => `called: ${method}`),
       ...laws.map((law) => `covered: ${law}, with faults`),
       ...laws.filter((law) => !checker.lawsOfFaults?.includes(law)).map((law) => `covered: ${law}, without faults`),
     ];

@@ -20,6 +20,8 @@ export interface Checker<Setup = unknown, Step = unknown> {
   readonly faults: readonly string[];
   /** The laws that have no case to judge in a history without faults. */
   readonly lawsOfFaults?: readonly string[];
+  /** The public methods that change stored data, and that the gate's histories must report to `history.called`. */
+  readonly calls?: readonly string[];
   readonly seeds: {
     /** The seeds that the gate plays. `README.md` says how to choose them. */
     readonly gate: readonly number[];

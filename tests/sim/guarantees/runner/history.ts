@@ -45,6 +45,11 @@ export class History<Law extends string = string, Excuse extends string = string
     for (const law of laws) this.count(`covered: ${law}`);
   }
 
+  /** Records that a public method has been called and has succeeded, as in `"Schedule.pause"`. */
+  called(method: string): void {
+    this.count(`called: ${method}`);
+  }
+
   /** Records that a law is broken. The report shows the lines of the subjects in `about`. */
   violate(law: Law, text: string, ...about: string[]): void {
     this.violations.push({ law, text, about, lineCount: this.#lines.length });
