@@ -169,6 +169,20 @@ export interface ShownHistoryEntry {
   readonly match?: Excerpt | undefined;
 }
 
+/** What helps a held workflow. */
+export interface HoldAdvice {
+  /** Whether the deployed code cannot replay its history. A retry then cannot help, and a cancel may undo nothing. */
+  readonly needsOtherCode: boolean;
+  /** What to do, in full sentences. */
+  readonly remedy: string;
+}
+
+/** A workflow that is held after a repair. */
+export interface RemainingHold extends HoldAdvice {
+  readonly key: string;
+  readonly error: string;
+}
+
 /** `workflow.json`: the fields of `status()` and `history()`. */
 export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt" | "otherErrors"> {
   readonly kind: string;
@@ -187,6 +201,8 @@ export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt" | "other
   readonly forkOf?: string | undefined;
   readonly forks?: readonly string[] | undefined;
   readonly held?: ThrownError | undefined;
+  /** Set while it is held. */
+  readonly advice?: HoldAdvice | undefined;
   readonly failedStep?: string | undefined;
   readonly input?: Excerpt | undefined;
   readonly result?: Excerpt | undefined;
@@ -258,6 +274,27 @@ export interface ActorDocument extends Hinted {
   readonly next?: string | undefined;
 }
 
+/** Some limits of a queue. `null` stands for no limit. */
+export interface QueueLimits {
+  readonly concurrency?: number | null | undefined;
+  readonly limit?: number | null | undefined;
+  readonly rate?: QueueRow["rate"] | null;
+  readonly groupLimit?: number | null | undefined;
+  readonly groupRate?: QueueRow["rate"] | null;
+}
+
+/** A group of a queue. */
+export interface GroupRow {
+  readonly name: string;
+  readonly running: number;
+  readonly idle?: number;
+  readonly waiting: number;
+  /** The limits of this group alone. */
+  readonly overrides?: Pick<QueueLimits, "groupLimit" | "groupRate"> | undefined;
+  readonly isPaused?: true;
+  readonly pausedUntil?: number;
+}
+
 /** A queue in `queues.json`. A limit that it does not have is `null`. */
 export interface QueueRow {
   readonly kind: string;
@@ -275,17 +312,28 @@ export interface QueueRow {
   readonly waiting: number;
   readonly oldestMs: number;
   readonly runningKeys: readonly string[];
+  /** The limits above that `limit-queue` has set, if there are any. */
+  readonly overrides?: QueueLimits | undefined;
+  /** The hosted value of each limit in `overrides`. */
+  readonly hosted?: QueueLimits | undefined;
+  /** How many groups are paused, if any are. The count stops at 20, which then means 20 or more. */
+  readonly pausedGroups?: number | undefined;
   /** Their names come from any field of the inputs, so they are absent without `data`, and with `hide`. */
-  readonly groups?:
-    | readonly { readonly name: string; readonly running: number; readonly idle?: number; readonly waiting: number }[]
-    | undefined;
+  readonly groups?: readonly GroupRow[] | undefined;
 }
 
 /** A schedule, as its `status()` has it. */
 export interface ScheduleRow {
   readonly kind: string;
   readonly name: string;
+  /** For an interval, a description such as `"@every 5400s"`. */
   readonly cron: string;
+  /** The interval in ms, and the first and the last date, if it has them. */
+  readonly every?: number | undefined;
+  readonly from?: number | undefined;
+  readonly until?: number | undefined;
+  /** Set if it is not paused, and has no further scheduled time. */
+  readonly isEnded?: true | undefined;
   readonly timeZone: string;
   readonly busy: string;
   readonly missed: string;
@@ -313,6 +361,10 @@ export interface RepairProgress extends Hinted {
   readonly total: number;
   /** Those to which it was applied. One that was retried may have failed again. */
   readonly changed: number;
+  /** After `retry` or `cancel`: how many of the `changed` are held again, or still. Absent if none is. */
+  readonly held?: number | undefined;
+  /** The first of those for each cause, for up to ten causes. */
+  readonly holds?: readonly RemainingHold[] | undefined;
   /** Those to which it does not apply, or which no longer match the filter. */
   readonly unchanged: number;
   readonly failed: number;
