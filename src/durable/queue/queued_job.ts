@@ -32,7 +32,7 @@ export interface QueuedJob extends JobRequest, Readonly<Record<SlotName, JobSlot
   readonly serial: number;
   readonly isRunning?: boolean;
   readonly isReplaced?: boolean;
-  /** Set if the job has borrowed both slots, but is waiting for the rate limit of its group. */
+  /** Set if the job has borrowed both slots, but is waiting for the rate limit or the pause of its group. */
   readonly isThrottled?: true | undefined;
   /** Set for an admitted job that counts toward a `concurrency`, or that was postponed and has released its slots. */
   readonly work?: Work | undefined;
@@ -70,7 +70,7 @@ export const ORDERS = {
   lackingSlot: "group",
   /** The waiting jobs that have borrowed both slots, by priority. */
   withBothSlots: "ready",
-  /** Waiting jobs that have both slots, but are delayed by the rate limit of their group. */
+  /** Waiting jobs that have both slots, but are delayed by the rate limit or the pause of their group. */
   throttled: "throttled",
 } as const;
 

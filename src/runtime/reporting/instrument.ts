@@ -145,6 +145,7 @@ export interface QueueCounts {
   readonly idle?: number;
   readonly waiting: number;
   readonly oldestMs: number;
+  readonly overrideCount: number;
 }
 
 /** A metric value for one kind. */

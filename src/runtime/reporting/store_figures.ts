@@ -35,7 +35,7 @@ export class StoreFigures {
   }
 
   /** The sum of a count of each queue, or the longest wait in seconds. */
-  async ofQueues(figure: "running" | "idle" | "waiting" | "oldestSeconds"): Promise<FiguresByName> {
+  async ofQueues(figure: "running" | "idle" | "waiting" | "overrideCount" | "oldestSeconds"): Promise<FiguresByName> {
     const queues = (await (this.#queues ??= Promise.all(this.#stores.map((store) => store.queues())))).flat();
     return figure === "oldestSeconds"
       ? merged(queues.map(({ kind, oldestMs }) => [kind, oldestMs / 1_000]), Math.max)

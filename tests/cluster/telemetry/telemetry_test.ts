@@ -252,6 +252,7 @@ Deno.test("metrics have units and at most 100 distinct class labels", async () =
     "cinema.durable.actor.count": "{actor}",
     "cinema.queue.oldest_age": "s",
     "cinema.queue.idle": "{workflow}",
+    "cinema.queue.overrides": "{override}",
     "cinema.queue.running": "{workflow}",
     "cinema.queue.waiting": "{workflow}",
     "cinema.schedule.last_run": "s",

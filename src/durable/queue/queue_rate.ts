@@ -1,0 +1,69 @@
+/**
+ * Sliding-window rate limiting for the `rate` of a whole queue.
+ * @module
+ */
+
+import type { AnyDurable } from "../actor/durable_actor.ts";
+import { Collection } from "../collection/collection.ts";
+import { ROWS_PER_READ_MAX } from "../collection/limits.ts";
+import { ADMISSIONS_PER_TURN_MAX } from "./limits.ts";
+import type { Limits } from "./options.ts";
+import { isSameJson } from "./overrides.ts";
+
+/** The part of a queue's stored state that {@linkcode QueueRate} uses. The field names must not change. */
+export interface RateTally {
+  limits: Limits;
+  /** The total number of admissions and retries that were counted against the rate limit. */
+  rated: number;
+  /** The number of the oldest admission that is still stored although a lowered rate does not need it. */
+  surplusFrom?: number | undefined;
+}
+
+/** Enforces the `rate` of one queue by storing the times of its latest `count` admissions. */
+export class QueueRate {
+  readonly #tally: () => RateTally;
+  /** The times of the latest admissions, by sequence number. A retry can book a time in the future. */
+  readonly #admissions: Collection<number, number>;
+
+  /** `tally` returns the state of `actor`. */
+  constructor(actor: AnyDurable, tally: () => RateTally) {
+    this.#tally = tally;
+    this.#admissions = new Collection(actor, "admissions");
+  }
+
+  /** The time from which the rate allows the next admission. */
+  get allowedAt(): number {
+    const { rated, limits: { rate } } = this.#tally();
+    if (rate === undefined || rated < rate.count) return -Infinity;
+    return (this.#admissions.get(rated - rate.count) ?? -Infinity) + rate.per;
+  }
+
+  /** Counts an admission or a retry at the time `at` against the rate limit, if there is one. */
+  count(at: number): void {
+    const tally = this.#tally();
+    const { rated, limits: { rate } } = tally;
+    if (rate === undefined) return;
+    if (rated >= rate.count) this.#admissions.delete(rated - rate.count);
+    this.#admissions.set(tally.rated++, at);
+    // A controller that lowers the rate again and again would otherwise leave rows behind each time.
+    for (let count = 0; count < ADMISSIONS_PER_TURN_MAX && tally.surplusFrom !== undefined; count++) {
+      if (tally.surplusFrom >= rated - rate.count) tally.surplusFrom = undefined;
+      else this.#admissions.delete(tally.surplusFrom++);
+    }
+  }
+
+  /** Adapts the window after a change of the overrides. `before` is the rate that was in force until `now`. */
+  changedFrom(before: Limits["rate"], now: number): void {
+    const tally = this.#tally();
+    const { rated, limits: { rate } } = tally;
+    if (isSameJson(before, rate)) return;
+    if (before !== undefined && (rate?.count ?? 0) < before.count) {
+      tally.surplusFrom ??= Math.max(0, rated - before.count);
+    }
+    if ((this.#admissions.get(rated - 1) ?? now) <= now) return;
+    // Treat the times that were booked under the earlier rate as past, or no job could begin before the last of them.
+    for (const [number, at] of this.#admissions.range({ reverse: true, limit: ROWS_PER_READ_MAX })) {
+      if (at > now) this.#admissions.set(number, now);
+    }
+  }
+}
