@@ -51,6 +51,7 @@ await import("../src/durable/workflow/journal/requests_test.ts");
 await import("../src/durable/workflow/journal/reruns_test.ts");
 await import("../src/durable/workflow/journal/reuse_test.ts");
 await import("../src/durable/workflow/journal/unreceived_test.ts");
+await import("../src/durable/workflow/output/erased_test.ts");
 await import("../src/durable/workflow/output/output_test.ts");
 await import("../src/durable/workflow/recovery_test.ts");
 await import("../src/durable/workflow/run/aborted_steps_log_test.ts");

@@ -82,12 +82,14 @@ async function windUp(edge: Run, replicas: Replicas): Promise<void> {
   const entities = edge.entities!;
   const deadline = replicas.now + WIND_UP_MS_MAX;
   for (let open; replicas.now < deadline && (open = await listOpen(entities)).length > 0; await edge.sleep(1_000)) {
-    await Promise.allSettled(open.filter(({ kind }) => kind !== Reports).map(async ({ kind, key }) => {
-      const ref = entities.at(kind, key);
-      await ref.cancel("Wound up");
-      await ref.resume();
-      await ref.retry();
-    }));
+    await Promise.allSettled(
+      open.filter(({ kind }) => kind !== Reports).map(async ({ kind, key }) => {
+        const ref = entities.at(kind, key);
+        await ref.cancel("Wound up");
+        await ref.resume();
+        await ref.retry();
+      }),
+    );
   }
 }
 

@@ -120,7 +120,13 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
   const orders = dice.times(ORDERS, (index): Order => {
     const program = drawProgram(dice, `o${index}`);
     const isCareful = dice.chance(0.75);
-    return { kind: "order", ...drawMoment(dice, faults), program, isCareful, moves: drawMoves(dice, program, isCareful) };
+    return {
+      kind: "order",
+      ...drawMoment(dice, faults),
+      program,
+      isCareful,
+      moves: drawMoves(dice, program, isCareful),
+    };
   });
   const requests = dice.times(5, (): Request => ({
     kind: dice.pick(["trigger", "backfill"]),
@@ -135,7 +141,8 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
 export function simplify(step: Step): Step[] {
   if (step.kind !== "order") return [];
   const { moves } = step;
-  const withoutReader = (move: Move, index: number) => move.reader ? [moves.with(index, { ...move, reader: null })] : [];
+  const withoutReader = (move: Move, index: number) =>
+    move.reader ? [moves.with(index, { ...move, reader: null })] : [];
   const simpler = [...moves.map((_, index) => moves.toSpliced(index, 1)).reverse(), ...moves.flatMap(withoutReader)];
   return simpler.map((moves) => ({ ...step, moves }));
 }

@@ -39,7 +39,8 @@ const RULES: Readonly<Record<Verb, Rule>> = {
   pause: (_, state) => isUnderWay(state) && !state.isPaused && { ...state, isPaused: true },
   resume: (_, state) => state.isPaused && { ...state, isPaused: false, isBehind: false },
   cancel(program, state, { id }) {
-    if (!isUnderWay(state)) return false;
+    // The answer says whether the workflow ends undone, for whatever reason.
+    if (!isUnderWay(state)) return state.phase === "undone" && state;
     if (state.phase === "undoing") return undefined;
     return unlessPaused(state, undoFrom(program, { ...state, hasNextRun: false, reason: id }, state.begun - 1));
   },
