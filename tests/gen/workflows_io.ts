@@ -2,6 +2,7 @@
 
 await import("../support/quiet.ts");
 await import("../src/durable/workflow/code/branch_scenes_test.ts");
+await import("../src/durable/workflow/code/microtasks_test.ts");
 await import("../src/durable/workflow/code/stored_random_test.ts");
 await import("../src/durable/workflow/history/failed_runs_test.ts");
 await import("../src/durable/workflow/history/format_1_test.ts");
