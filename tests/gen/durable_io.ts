@@ -17,6 +17,7 @@ await import("../src/durable/reload/in_memory_saves_test.ts");
 await import("../src/durable/reload/shared_names_test.ts");
 await import("../src/durable/repair/repair_test.ts");
 await import("../src/durable/schedule/dialects_test.ts");
+await import("../src/durable/schedule/formats_test.ts");
 await import("../src/durable/small_heap/oversized_history_test.ts");
 await import("../src/durable/small_heap/reloads_test.ts");
 await import("../src/durable/store/compaction_test.ts");

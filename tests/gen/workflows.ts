@@ -45,6 +45,7 @@ await import("../src/durable/workflow/history/retention_test.ts");
 await import("../src/durable/workflow/history/step_answers_test.ts");
 await import("../src/durable/workflow/history/versions_test.ts");
 await import("../src/durable/workflow/index/failure_watch_test.ts");
+await import("../src/durable/workflow/journal/actor_cancels_test.ts");
 await import("../src/durable/workflow/journal/children_test.ts");
 await import("../src/durable/workflow/journal/messages_test.ts");
 await import("../src/durable/workflow/journal/requests_test.ts");

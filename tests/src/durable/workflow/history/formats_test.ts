@@ -6,6 +6,7 @@ import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { runInFile } from "../../sqlite_file.ts";
+import { assertActorCancelsApply } from "../fixtures/actor_cancels.ts";
 import { assertAheadContinues } from "../fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
@@ -27,6 +28,12 @@ for (const format of FORMATS) {
       }));
   }
 }
+
+Deno.test("the cancellations of a durable actor in a stored fixture apply to the right starts", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertActorCancelsApply(store);
+  }));
 
 Deno.test("reruns and delayed starts in a stored fixture resume", () =>
   inFolder(async (folder) => {
