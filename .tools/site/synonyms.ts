@@ -272,6 +272,7 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
   "workflows/schedules": {
     "schedules": "recurring job, repeatable job, periodic task, scheduled workflow, job scheduler, Celery Beat",
     "cron-expressions": "crontab",
+    "intervals-and-dates": "repeat every, fixed rate, start date, end date",
     "overlapping-and-missed-runs": "overlap policy, catchup window, backfill",
     "time-zones": "timezone, DST",
   },

@@ -3,6 +3,7 @@
 await import("../support/quiet.ts");
 await import("../examples/agent_test.ts");
 await import("../examples/ask_again_test.ts");
+await import("../examples/cancel_from_actor_test.ts");
 await import("../examples/crawler_test.ts");
 await import("../examples/durable_recipes_test.ts");
 await import("../examples/encryption_test.ts");
@@ -22,7 +23,6 @@ await import("../examples/stream_recipes_test.ts");
 await import("../examples/systemd_test.ts");
 await import("../examples/undos_test.ts");
 await import("../examples/web_recipes_test.ts");
-await import("../examples/workflow_recipes_test.ts");
 await import("../package/consumer_test.ts");
 await import("../package/entry_points_test.ts");
 await import("../process/durable_kill_test.ts");
