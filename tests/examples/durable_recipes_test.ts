@@ -42,7 +42,7 @@ class SearchIndex {
   /** The update with the highest version that has arrived. */
   newest: Update | undefined;
   readonly #test: RecipeContext;
-  readonly #store = new MemoryStore();
+  store = new MemoryStore();
 
   constructor(test: RecipeContext) {
     this.#test = test;
@@ -57,7 +57,7 @@ class SearchIndex {
       updateSearchIndex: (update: Update, signal: AbortSignal) => this.#update(update, signal),
       AbortSignal: { timeout: (ms: number) => this.#virtualTimeout(ms) },
     };
-    return await start(this.#test, { store: this.#store, code, names: "edit", scope });
+    return await start(this.#test, { store: this.store, code, names: "edit", scope });
   }
 
   async #update(update: Update, signal: AbortSignal): Promise<void> {
@@ -166,6 +166,20 @@ recipeTest("a late update of the debounce does not replace a newer text", async 
   assertEquals(index.newest?.text, "new");
 });
 
+recipeTest("an edit after a restore reaches the debounce's search index", async (test) => {
+  const index = new SearchIndex(test);
+  {
+    await using editor = await index.startEditor();
+    await keepEditing(test, editor, 40);
+    await test.clock.advance(MINUTE);
+  }
+  index.store = new MemoryStore(); // a backup from before those edits
+  await using editor = await index.startEditor();
+  await editor.edit("after the restore");
+  await test.clock.advance(MINUTE);
+  assertEquals(index.newest?.text, "after the restore");
+});
+
 async function startServer(test: RecipeContext, store = new MemoryStore()): Promise<Process> {
   return await start(test, { store, code: await blockOf(PAGE, "class Session"), names: "handle, Sessions" });
 }
@@ -214,6 +228,14 @@ async function firstEventId(server: Process, id: string): Promise<string> {
   await reader.cancel();
   return /^id: (.+)/.exec(new TextDecoder().decode(value))![1]!;
 }
+
+recipeTest("an unknown session id starts no actor", async (test) => {
+  await using server = await startServer(test);
+  await openSession(server);
+  const before = server.entities.system.actors.length;
+  assertEquals(await statusesOf(server, crypto.randomUUID()), [404, 404, 404]);
+  assertEquals(server.entities.system.actors.length, before);
+});
 
 recipeTest("an unknown session id gets a 404, and stores nothing", async (test) => {
   const store = new MemoryStore();

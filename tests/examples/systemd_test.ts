@@ -1,6 +1,6 @@
 // The manual's unit for systemd restarts a service until Cinema holds the workflow that kills it, in virtual time.
 
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { readText } from "../../.tools/lint/source_tree.ts";
 import { CrashingService, Imports } from "../src/durable/host/crashing_service.ts";
 import { needs } from "../support/permissions.ts";
@@ -43,6 +43,15 @@ async function supervise(unit: string): Promise<{ starts: number; end: string }>
 
 Deno.test("the systemd unit restarts a service until its crashing step is held, at the eighth start", async () => {
   assertEquals(await supervise(await readUnit()), { starts: 8, end: "held" });
+});
+
+Deno.test("the systemd unit stops the service before PostgreSQL, and after the longest taught shutdown", async () => {
+  const unit = await readUnit();
+  const [, seconds] = /This process exits within (\d+) s/.exec(
+    await readText("examples/guide/production/operation.md"),
+  )!;
+  assertMatch(unit, /^After=.*\bpostgresql\.service/m);
+  assert(settingOf(unit, "Service", "TimeoutStopSec")! > Number(seconds));
 });
 
 Deno.test("without StartLimitIntervalSec=0, systemd gives up before the crashing step is held", async () => {
