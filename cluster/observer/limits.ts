@@ -150,6 +150,21 @@ export const EXPORT_STALL_MS = 60_000;
 /** Held workflows of a kind, failing ones, and troubled actors of a node, that are read to be grouped by cause. */
 export const TROUBLES_READ_MAX = 1_000;
 
+/** The newest undone workflows of a kind that are searched for recent failures: 20 statements. */
+export const UNDONE_READ_MAX = 5_000;
+
+/** The pause after such a search, for each row that it has read. That limits it to about one statement a second. */
+export const UNDONE_ROW_GAP_MS = 4;
+
+/** How long a job that has failed for good needs attention. Nobody can dismiss it, so that must end by itself. */
+export const FAILED_RECENTLY_MS = 3_600_000;
+
+/** A queue needs attention once its oldest job has waited this long: longer than an ordinary burst takes. */
+export const SLOW_QUEUE_MS = 300_000;
+
+/** How often failures and queues are read while nothing suggests that they have changed. */
+export const JOB_SURVEY_GAP_MS = 60_000;
+
 /** The newest running workflows, among which a count by tag looks for those that have no tags yet. */
 export const UNTAGGED_READ_MAX = 10_000;
 

@@ -66,6 +66,9 @@ const TROUBLES: TroublesDocument = {
   at: NOW,
   total: 1,
   gaps: [],
+  recentFailures: [],
+  slowQueues: [],
+  undone: [],
   groups: [{ source: "failing", kind: "order", error: ERROR, cause: ERROR, count: 1, some: [{ key: ORDER.key }] }],
 };
 

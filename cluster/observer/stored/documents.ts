@@ -38,9 +38,9 @@ export interface TroubleGroup {
   /**
    * `"held"` and `"failing"` are workflows, `"unhosted"` are the unfinished workflows of a kind that no node hosts,
    * `"inbox"` is the oldest row of a kind whose rows stay in the inbox table, and `"state"` is an actor that cannot
-   * be read.
+   * be read. `"failed"` are workflows that have failed for good, and occurs only in `recentFailures`.
    */
-  readonly source: "held" | "failing" | "unhosted" | "inbox" | "state" | "timer" | "tell" | "projection";
+  readonly source: "held" | "failing" | "failed" | "unhosted" | "inbox" | "state" | "timer" | "tell" | "projection";
   readonly kind: string;
   /** The step, the type of the message, or the projection, of the first of them. */
   readonly name?: string | undefined;
@@ -52,6 +52,10 @@ export interface TroubleGroup {
   readonly count: number;
   /** The first of them. `id` names a timer, tell or event. */
   readonly some: readonly { readonly key: string; readonly id?: string | undefined }[];
+  /** For `"failed"`: when the earliest of them started. As a filter, it leaves out earlier failures with this cause. */
+  readonly since?: number | undefined;
+  /** For `"held"` with a `cause`: what helps them. */
+  readonly advice?: HoldAdvice | undefined;
 }
 
 /** `troubles.json`. */
@@ -68,6 +72,23 @@ export interface TroublesDocument {
   readonly gaps: readonly string[];
   /** The workflows that have failed for good or timed out since each node started. They are not part of `total`. */
   readonly failed?: readonly FailedCount[];
+  /** The workflows that have used up a step's tries or timed out in the last hour. They are not part of `total`. */
+  readonly recentFailures: readonly TroubleGroup[];
+  /** The queues whose oldest job has waited for five minutes or more. Their jobs are not part of `total`. */
+  readonly slowQueues: readonly SlowQueue[];
+  /** The undone workflows of each kind that were searched for `recentFailures`. */
+  readonly undone: readonly UndoneCount[];
+}
+
+/** A queue whose oldest job has waited for long. */
+export type SlowQueue = Pick<QueueRow, "kind" | "waiting" | "oldestMs" | "isPaused">;
+
+/** How many workflows of a kind are undone. */
+export interface UndoneCount {
+  readonly kind: string;
+  readonly count: number;
+  /** Whether the count has reached its limit, so that there may be more. */
+  readonly isPartial: boolean;
 }
 
 /** How many workflows of a kind have failed. */
@@ -107,6 +128,8 @@ export interface WorkflowRow {
   readonly startedAt: number;
   readonly endedAt?: number | undefined;
   readonly error?: string | undefined;
+  /** Set while it is held. */
+  readonly advice?: HoldAdvice | undefined;
   /** In a list, the errors of other steps that are failing too. */
   readonly otherErrors?: readonly string[] | undefined;
   readonly tags?: Readonly<Record<string, string>> | undefined;
@@ -201,8 +224,6 @@ export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt" | "other
   readonly forkOf?: string | undefined;
   readonly forks?: readonly string[] | undefined;
   readonly held?: ThrownError | undefined;
-  /** Set while it is held. */
-  readonly advice?: HoldAdvice | undefined;
   readonly failedStep?: string | undefined;
   readonly input?: Excerpt | undefined;
   readonly result?: Excerpt | undefined;

@@ -1,0 +1,104 @@
+/**
+ * Finds the jobs that have recently failed for good, and the queues whose oldest job has waited for long.
+ *
+ * Both come from the store, so they outlast a restart. Each result is kept until it is likely to have changed, so that
+ * an idle dashboard hardly reads the store for them.
+ *
+ * @module
+ */
+
+import { internalsOf, type ListedWorkflow } from "../../../src/durable/spi.ts";
+import type { Clock } from "../../../src/spi.ts";
+import { FAILED_RECENTLY_MS, JOB_SURVEY_GAP_MS, SLOW_QUEUE_MS, UNDONE_READ_MAX, UNDONE_ROW_GAP_MS } from "../limits.ts";
+import type { SlowQueue, TroubleGroup, UndoneCount } from "./documents.ts";
+import type { NodeReport, ReachedKind } from "./inventory.ts";
+import { groupsOf } from "./trouble_groups.ts";
+
+/** What the newest undone workflows of a kind show. */
+export interface Failures {
+  readonly groups: readonly TroubleGroup[];
+  readonly undone: UndoneCount;
+}
+
+/** The latest read of a kind's undone workflows. Its times are `Infinity` while it is in progress. */
+interface FailuresRead {
+  readonly result: Promise<Failures>;
+  /** How many workflows the nodes had reported as undone when the read began. */
+  readonly reported: number;
+  /** The earliest time for the next read. */
+  freshUntil: number;
+  /** The time for the next read if the nodes report nothing new. */
+  staleAt: number;
+}
+
+/**
+ * Matches the errors of a step that has used up its tries and of a timeout, also as the cause of another error. The
+ * index has only this text to tell them from a cancellation, or from a `Rejection` that the application has thrown.
+ */
+const FAILED_FOR_GOOD =
+  /(?:^|: )(?:Step ".*" failed (?:once|\d+ times)|The (?:workflow|call of .*) has timed out after)/;
+
+/** Reads the failures and the queue of each kind, and remembers when they need to be read again. */
+export class JobSurvey {
+  readonly #clock: Clock;
+  readonly #failures: Map<string, FailuresRead> = new Map();
+  /** By kind: the time until which its queue is not read, because it was far from slow. */
+  readonly #quietUntil: Map<string, number> = new Map();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Returns the recent failures of a kind. `report` tells whether any workflow was undone since the last read. */
+  failuresOf(kind: ReachedKind, { failed, cancelled }: NodeReport): Promise<Failures> {
+    const reported = [...failed, ...cancelled].reduce((sum, one) => one.kind === kind.name ? sum + one.count : sum, 0);
+    const last = this.#failures.get(kind.name);
+    if (last !== undefined && this.#clock.now() < (reported === last.reported ? last.staleAt : last.freshUntil)) {
+      return last.result;
+    }
+    const result = readFailures(kind).then((failures) => {
+      const now = this.#clock.now();
+      read.freshUntil = now + failures.undone.count * UNDONE_ROW_GAP_MS;
+      // Listed failures can be rerun through another node, which reports nothing about that.
+      read.staleAt = failures.groups.length > 0 ? read.freshUntil : now + JOB_SURVEY_GAP_MS;
+      return failures;
+    }, (error) => {
+      read.freshUntil = read.staleAt = -Infinity;
+      throw error;
+    });
+    const read: FailuresRead = { result, reported, freshUntil: Infinity, staleAt: Infinity };
+    this.#failures.set(kind.name, read);
+    return result;
+  }
+
+  /** Returns the queue of a kind if its oldest job has waited for long. */
+  async slowQueueOf({ name: kind, view }: ReachedKind): Promise<SlowQueue | undefined> {
+    const now = this.#clock.now();
+    if (now < (this.#quietUntil.get(kind) ?? -Infinity)) return undefined;
+    const { waiting, oldestMs, isPaused } = await view.entities.queue({ name: kind });
+    if (oldestMs >= SLOW_QUEUE_MS) return { kind, waiting, oldestMs, isPaused };
+    // The wait can also jump, when a paused group is resumed.
+    this.#quietUntil.set(kind, now + Math.min(SLOW_QUEUE_MS - oldestMs, JOB_SURVEY_GAP_MS));
+    return undefined;
+  }
+
+  /** Makes the next calls read again, because a repair has changed something. */
+  forget(): void {
+    this.#failures.clear();
+    this.#quietUntil.clear();
+  }
+}
+
+/** The index is ordered by start time, so an old failure is no sign that the rows after it are old too. */
+async function readFailures(kind: ReachedKind): Promise<Failures> {
+  const { name, view: { entities } } = kind;
+  const rows = await Array.fromAsync(entities.list(kind, { status: "undone", partial: true, limit: UNDONE_READ_MAX }));
+  const earliestEnd = internalsOf(entities)!.now() - FAILED_RECENTLY_MS;
+  const hasFailed = ({ endedAt = 0, error = "" }: ListedWorkflow) =>
+    endedAt > earliestEnd && FAILED_FOR_GOOD.test(error);
+  const failures = rows.filter(hasFailed).map(({ key, error, startedAt }) => {
+    return { source: "failed" as const, kind: name, key, error: error!, startedAt };
+  });
+  const undone = { kind: name, count: rows.length, isPartial: rows.length === UNDONE_READ_MAX };
+  return { groups: groupsOf(failures), undone };
+}

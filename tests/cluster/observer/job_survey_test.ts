@@ -1,0 +1,153 @@
+// The failed jobs and slow queues in troubles.json, and what it costs the store to find them.
+
+import { assert, assertEquals } from "@std/assert";
+import { ClusterNode } from "../../../cluster/mod.ts";
+import { FAILED_RECENTLY_MS, SLOW_QUEUE_MS, UNDONE_READ_MAX } from "../../../cluster/observer/limits.ts";
+import { observer } from "../../../cluster/observer/mod.ts";
+import { Simulation } from "../../../cluster/testing/mod.ts";
+import { ActorSystem, Rejection } from "../../../mod.ts";
+import { Entities, MemoryStore, type Store, workflow } from "../../../src/durable/mod.ts";
+import { interceptedStore } from "../../../src/testing/intercepted_store.ts";
+import { engineOf, turn, Writer } from "../../src/durable/engines.ts";
+import "../../support/quiet.ts";
+import { client, TOKEN } from "./client.ts";
+
+const Mails = workflow<string, unknown>("mail");
+
+function setUp(database: Store = new MemoryStore()) {
+  const sim = new Simulation({ seed: 5 });
+  const provider = { isDown: true, sent: [] as string[] };
+  const start = (host: string, isClustered = false) =>
+    sim.start(host, async (process) => {
+      const system = new ActorSystem({ ...process, onUnobservedFailure: () => {} });
+      const node = isClustered ? new ClusterNode(host, process.addr, process) : undefined;
+      await node?.join(["a:7000"]);
+      const entities = await Entities.open(system, { store: process.reach(database), node });
+      entities.host(Mails, async (way, { key, step, sleep }) => {
+        if (way === "sleeps") await sleep(1e9);
+        const sent = step("send", () => {
+          if (way === "rejected") throw new Rejection("No such address");
+          if (provider.isDown) throw new Error(way === "limited" ? "HTTP 429" : `HTTP 503 for request ${key}0`);
+          provider.sent.push(key);
+        }, { tries: way === "limited" ? 1 : 2, backoff: () => 10 });
+        await (way !== "wrapped" ? sent : sent.catch((cause) => Promise.reject(new Rejection("Not sent", { cause }))));
+      }, { strict: true, timeout: 60_000, queue: { concurrency: 5, group: String } });
+      const page = observer(system, { cluster: node, clock: process.clock, token: TOKEN, admin: true });
+      const run = async (way: string, ...keys: string[]) => {
+        for (const key of keys) await sim.run(entities.at(Mails, key).start(way));
+        await sim.advance(3_000);
+      };
+      const { read, post } = client(page, (promise) => sim.run(promise));
+      const failures = async () =>
+        (await read("troubles.json")).recentFailures.map(({ count, cause }: never) => `${count} ${cause}`);
+      return { entities, run, read, post, failures };
+    });
+  return { sim, start, provider };
+}
+
+const OUTAGE = 'Step "send" failed # times: HTTP 503 for request #';
+
+Deno.test("jobs that have failed for good are grouped by error, without rejections and cancellations", async () => {
+  const { sim, start } = setUp();
+  const { entities, run, read, failures } = await start("a");
+  await run("rejected", "r1", "r2");
+  await run("sleeps", "cancelled", "terminated", "late");
+  await sim.run(entities.at(Mails, "cancelled").cancel());
+  await sim.run(entities.at(Mails, "terminated").terminate());
+  assertEquals(await failures(), []);
+  await run("plain", "1", "2", "3", "4");
+  await run("wrapped", "5", "6");
+  await run("limited", "7", "8", "9");
+  assertEquals(await failures(), [
+    `4 ${OUTAGE}`,
+    '3 Step "send" failed once: HTTP 429',
+    `2 Not sent: ${OUTAGE}`,
+  ]);
+  await sim.advance(60_000);
+  assertEquals((await failures()).at(-1), "1 The workflow has timed out after # ms");
+  const { total, groups, undone } = await read("troubles.json");
+  assertEquals([total, groups], [0, []], "scripts that alert on these fields see no change");
+  assertEquals(undone, [{ kind: "mail", count: 14, isPartial: false }]);
+  await run("sleeps", "cancelled later");
+  await sim.advance(FAILED_RECENTLY_MS + 60_000);
+  assertEquals(await failures(), []);
+  await run("sleeps", "cancelled last");
+  await sim.run(entities.at(Mails, "cancelled last").cancel());
+  await sim.advance(3_000);
+  assertEquals((await read("troubles.json")).undone[0].count, 16);
+});
+
+Deno.test("the rerun of a group leaves out old failures with the same error", async () => {
+  const { sim, start, provider } = setUp();
+  const { run, read, post, failures } = await start("a");
+  await run("plain", "1");
+  await sim.advance(FAILED_RECENTLY_MS);
+  await run("plain", "2", "3");
+  const [{ cause, since, count }] = (await read("troubles.json")).recentFailures;
+  provider.isDown = false;
+  const filter = { status: "undone", cause, since: new Date(since).toISOString() };
+  await post({ action: "rerun", kind: "mail", filter, count });
+  assertEquals(await failures(), []);
+  await sim.advance(3_000);
+  assertEquals(provider.sent.sort(), ["2", "3"]);
+});
+
+Deno.test("failures are listed after their node has died, and until they are rerun through another node", async () => {
+  const { sim, start, provider } = setUp();
+  const [a, b] = [await start("a", true), await start("b", true)];
+  await sim.advance(5_000);
+  assertEquals(await a.failures(), []);
+  await b.run("plain", "1", "2", "3", "4");
+  assertEquals(await a.failures(), [`4 ${OUTAGE}`]);
+  sim.crash("b");
+  const c = await start("c", true);
+  await sim.advance(30_000);
+  assertEquals([await a.failures(), await c.failures()], [[`4 ${OUTAGE}`], [`4 ${OUTAGE}`]]);
+  provider.isDown = false;
+  await c.post({ action: "rerun", kind: "mail", filter: { status: "undone" }, count: 4 });
+  await sim.advance(3_000);
+  assertEquals(await a.failures(), []);
+});
+
+Deno.test("a queue is listed once its oldest job has waited for long, unless that job's group is paused", async () => {
+  const { sim, start } = setUp();
+  const { entities, read, post } = await start("a");
+  const Exports = workflow("export", (tenant: string) => Promise.resolve(tenant));
+  entities.host(Exports, { queue: { group: String, rate: { count: 1, per: 86_400_000 } } });
+  for (const key of ["1", "2", "3"]) await sim.run(entities.at(Exports, key).start("acme"));
+  const slow = async () => (await read("troubles.json")).slowQueues.map(({ kind, waiting }: never) => [kind, waiting]);
+  await sim.advance(SLOW_QUEUE_MS - 10_000);
+  assertEquals(await slow(), []);
+  await sim.advance(11_000);
+  assertEquals(await slow(), [["export", 2]]);
+  await post({ action: "pause-queue", kind: "export", group: "acme" });
+  assertEquals(await slow(), []);
+  await post({ action: "resume-queue", kind: "export", group: "acme" });
+  assertEquals(await slow(), [["export", 2]]);
+});
+
+/** The calls of the store in two minutes of an open overview, which reads these routes every two seconds. */
+async function idleCost(undone: number): Promise<number> {
+  const memory = new MemoryStore();
+  const run = { status: "undone", version: "0", endedAt: 1, text: '"No such address"', added: 0, tags: "[]" } as const;
+  const rows = Array.from({ length: undone }, (_, n) => turn(`mail/${n}`, { run: { ...run, startedAt: n } }));
+  await (await Writer.of(engineOf(memory))).write(...rows);
+  let calls = 0;
+  const { sim, start } = setUp(interceptedStore(memory, { call: (call) => (calls++, call()) }));
+  const { read } = await start("a");
+  await read("queues.json?kind=mail");
+  await sim.advance(5_000);
+  calls = 0;
+  for (let n = 0; n < 60; n++) {
+    for (const route of ["troubles.json", "kinds.json", "queues.json?kind=mail"]) await read(route);
+    await sim.advance(2_000);
+  }
+  return calls;
+}
+
+Deno.test("an idle overview costs the store little, however many workflows are undone", async () => {
+  const [none, many, more] = [await idleCost(0), await idleCost(UNDONE_READ_MAX), await idleCost(3 * UNDONE_READ_MAX)];
+  assertEquals(more, many);
+  // An overview that counts the undone workflows with each refresh makes this many calls, even in an empty store.
+  assert(none <= many && many <= 420, `${none} and ${many} calls`);
+});
