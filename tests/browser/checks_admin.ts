@@ -7,12 +7,10 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Rejection } from "@cinema/cinema";
 import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
 import { gateway } from "@cinema/cinema/web";
-import type { Page } from "playwright-core";
 import type { Check } from "./check.ts";
 import { contrastProblems } from "./contrast.ts";
+import { enter, TOKEN } from "./operator_page.ts";
 import type { World } from "./world.ts";
-
-const TOKEN = "a-token-for-the-tests";
 
 type Verdict = { type: "approve" | "reject"; round: number; by?: unknown };
 const Reviews = workflow<unknown, unknown, Verdict>("review");
@@ -26,12 +24,6 @@ async function openEntities({ system }: World): Promise<Entities> {
   }, { strict: true });
   entities.host(Reports, async () => {}, { strict: true });
   return entities;
-}
-
-async function enter(world: World, view: string): Promise<Page> {
-  await world.page.goto(`${world.url}?token=${TOKEN}#/${view}`);
-  await world.pill("Live");
-  return world.page;
 }
 
 /** The checks. */

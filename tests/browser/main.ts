@@ -5,7 +5,7 @@
  * `deno task test:slow browser` runs every check, or those that have all words of the command line in their name, as in
  * `webkit client`. Chromium is that of the system, or the one that the variable CHROMIUM names. Where there is none it
  * is installed if that is possible without asking. A missing browser is skipped, except in a GitHub workflow, where
- * it is a failure. The variable SCREENSHOTS names a folder for pictures of the examples and of failures in `engines/`.
+ * it is a failure. The variable SCREENSHOTS names a folder for pictures of some checks and of failures in `engines/`.
  *
  * @module
  */
@@ -15,10 +15,12 @@ import type { Check } from "./check.ts";
 import { ADMIN_CHECKS } from "./checks_admin.ts";
 import { DURABLE_CHECKS } from "./checks_durable.ts";
 import { GATEWAY_CHECKS } from "./checks_gateway.ts";
+import { INCIDENT_CHECKS } from "./checks_incident.ts";
 import { LOAD_CHECKS } from "./checks_load.ts";
 import { OPERATOR_CHECKS } from "./checks_operator.ts";
 import { PAGE_CHECKS } from "./checks_page.ts";
 import { PROXY_CHECKS } from "./checks_proxy.ts";
+import { QUEUE_CHECKS } from "./checks_queues.ts";
 import { QUICK_START_CHECKS } from "./checks_quick_start.ts";
 import { REPAIR_CHECKS } from "./checks_repair.ts";
 import { SERVICE_CHECKS } from "./checks_service.ts";
@@ -43,6 +45,8 @@ const CHROMIUM_CHECKS = [
   DURABLE_CHECKS,
   REPAIR_CHECKS,
   ADMIN_CHECKS,
+  INCIDENT_CHECKS,
+  QUEUE_CHECKS,
   OPERATOR_CHECKS,
   PROXY_CHECKS,
   LOAD_CHECKS,

@@ -7,6 +7,7 @@ await import("../cluster/observer/broadcast_test.ts");
 await import("../cluster/observer/causes_test.ts");
 await import("../cluster/observer/cluster_view_test.ts");
 await import("../cluster/observer/durable_view_test.ts");
+await import("../cluster/observer/job_survey_test.ts");
 await import("../cluster/observer/jobs_test.ts");
 await import("../cluster/observer/loopback_test.ts");
 await import("../cluster/observer/other_nodes_test.ts");

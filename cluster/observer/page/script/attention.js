@@ -1,19 +1,23 @@
 // @ts-check
 /**
- * What is held or failing, by cause. It leads the overview, and is counted in every view.
+ * What is held, is failing or has recently failed, by cause, and the queues that are behind. It leads the overview, and
+ * is counted in every view.
  * @module
  */
 
-/** @import { StoredKinds, TroubleGroup, TroublesDocument } from "../../stored/documents.ts" */
+/** @import { SlowQueue, StoredKinds, TroubleGroup, TroublesDocument } from "../../stored/documents.ts" */
 
 import { addressOf, queryOf } from "./address.js";
 import { html } from "./dom.js";
-import { count } from "./format.js";
+import { count, span } from "./format.js";
 import { badge, box, errorLines, keyed, linkTo, present, readOnlyNote } from "./parts.js";
-import { deliveryButtons, workflowButton } from "./repairs.js";
+import { deliveryButtons, rerunButton, workflowButton } from "./repairs.js";
 
 /** The filter for the workflows that are failing and not held. */
 export const FAILING_FILTER = "status=running&status=undoing&isFailing=true";
+
+/** The filter for each source that lists workflows. @type {Partial<Record<TroubleGroup["source"], string>>} */
+const FILTERS = { held: "status=held", failing: FAILING_FILTER, failed: "status=undone" };
 
 /** The word for each source of trouble. */
 const STATUSES = {
@@ -22,17 +26,30 @@ const STATUSES = {
   unhosted: "stuck",
   inbox: "stuck",
   projection: "stuck",
+  failed: "failed",
   failing: "failing",
   timer: "failing",
   tell: "failing",
 };
 
+/** How many workflows and durable actors need attention. @param {TroublesDocument} troubles */
+export function attentionCount({ total, recentFailures, slowQueues }) {
+  return total + sumOf(recentFailures) + slowQueues.reduce((sum, { waiting }) => sum + waiting, 0);
+}
+
+/** @param {readonly { count: number }[]} problems */
+function sumOf(problems) {
+  return problems.reduce((sum, problem) => sum + problem.count, 0);
+}
+
 /**
- * The content of the panel.
+ * The content of the panel, with the largest problem first.
  * @param {TroublesDocument} troubles
  * @param {StoredKinds} known
  */
-export function drawAttention({ total, groups, gaps }, known) {
+export function drawAttention(troubles, known) {
+  const { groups, recentFailures, slowQueues, undone, gaps } = troubles;
+  const total = attentionCount(troubles);
   if (total === 0 && gaps.length === 0) {
     return [
       box(
@@ -43,25 +60,52 @@ export function drawAttention({ total, groups, gaps }, known) {
       ),
     ];
   }
-  const shares = [...Map.groupBy(groups, ({ source }) => STATUSES[source])].map(([status, alike]) =>
-    `${count(alike.reduce((sum, group) => sum + group.count, 0))} ${status}`
+  const problems = [
+    ...[...groups, ...recentFailures].map((group) => {
+      const { source, kind, name, cause, count } = group;
+      const row = source === "unhosted" || source === "inbox" ? drawUnhosted(group) : drawGroup(group, known);
+      return { count, status: STATUSES[source], row: keyed(`${source} ${kind} ${name} ${cause}`, row) };
+    }),
+    ...slowQueues.map((queue) => ({ count: queue.waiting, status: "waiting", row: drawSlowQueue(queue) })),
+  ].sort((a, b) => b.count - a.count);
+  const shares = [...Map.groupBy(problems, ({ status }) => status)].map(([status, alike]) =>
+    `${count(sumOf(alike))} ${status}`
   );
   // Where some are not listed, or are listed for several causes, the shares would not add up.
-  const addsUp = groups.reduce((sum, group) => sum + group.count, 0) === total;
+  const addsUp = sumOf(problems) === total;
   const note = box(
     "p",
     "note",
     `${count(total)} in trouble${gaps.length === 0 && addsUp && shares.length > 1 ? `: ${shares.join(", ")}` : ""}`,
   );
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
-  const rows = groups.map((group) =>
-    keyed(
-      `${group.source} ${group.kind} ${group.name} ${group.cause}`,
-      group.source === "unhosted" || group.source === "inbox" ? drawUnhosted(group) : drawGroup(group, known),
-    )
-  );
-  const notes = [...gaps.map((gap) => box("p", "soft", `${gap}.`)), total > 0 && readOnlyNote(known)];
+  const rows = problems.map(({ row }) => row);
+  const unsearched = undone.filter(({ kind, isPartial }) =>
+    isPartial && recentFailures.some((one) => one.kind === kind)
+  )
+    .map((one) => `Only the newest ${count(one.count)} undone workflows of ${one.kind} were searched for failures`);
+  const notes = [
+    ...[...gaps, ...unsearched].map((gap) => box("p", "soft", `${gap}.`)),
+    total > 0 && readOnlyNote(known),
+    recentFailures.length > 0 && !known.admin &&
+    box("p", "soft", "To rerun failed workflows, pass ", box("code", "", "admin: true"), " to the observer."),
+  ];
   return present([head, box("ul", "", ...rows), present(notes).length > 0 && box("footer", "", ...notes)]);
+}
+
+/** @param {SlowQueue} queue */
+function drawSlowQueue({ kind, waiting, oldestMs, isPaused }) {
+  const href = addressOf("queues", { kind });
+  const who = html("a", { href, dir: "auto" }, `${count(waiting)} × ${kind}`);
+  const row = box(
+    "li",
+    "",
+    badge(isPaused ? "paused" : "slow"),
+    box("div", "who", box("p", "", who, " ", box("span", "soft", "waiting for the queue"))),
+    box("p", "lines", `The oldest has waited ${span(oldestMs)}.${isPaused ? " The queue is paused." : ""}`),
+    box("div", "actions", html("a", { href, class: "open", "aria-label": `Open the queue of ${kind}` }, "Open")),
+  );
+  return keyed(`queue ${kind}`, row);
 }
 
 /** These cannot be opened or repaired. @param {TroubleGroup} group */
@@ -79,12 +123,14 @@ function drawUnhosted({ source, kind, error, some, count: total }) {
  * @param {TroubleGroup} group
  * @param {StoredKinds} known
  */
-function drawGroup(group, { control, data }) {
-  const { source, kind, name = "", error, cause, some, parent } = group;
+function drawGroup(group, known) {
+  const { control, data, admin } = known;
+  const { source, kind, name = "", error, cause, some, parent, advice } = group;
   const { key = "", id } = some[0] ?? {};
-  const isWorkflow = source === "held" || source === "failing";
+  const isWorkflow = source in FILTERS;
   const view = isWorkflow ? "workflow" : "actor";
-  const filter = queryOf({ kind, cause }, new URLSearchParams(source === "held" ? "status=held" : FAILING_FILTER));
+  const since = group.since === undefined ? undefined : new Date(group.since).toISOString();
+  const filter = queryOf({ kind, cause, since }, new URLSearchParams(FILTERS[source]));
   const isMany = group.count > 1;
   const href = isMany && isWorkflow && (control || data)
     ? addressOf("workflows", {}, filter)
@@ -93,6 +139,7 @@ function drawGroup(group, { control, data }) {
   const what = {
     held: name === "" ? "held" : `held at or after the step "${name}"`,
     failing: `step "${name}" is failing`,
+    failed: "failed for good in the last hour",
     state: "its data cannot be read",
     timer: `timer "${name}" is failing`,
     tell: `message "${name}" is failing`,
@@ -101,11 +148,12 @@ function drawGroup(group, { control, data }) {
   const others = isMany &&
     box("p", "some", ...some.map(({ key }) => linkTo(view, { kind, key }, key)), group.count > some.length && "…");
   const origin = !isMany && parent && box("p", "some soft", "child of", linkTo("workflow", parent));
+  const how = source === "failed" ? "have recently failed" : `are ${source}`;
   const target = isMany
-    ? { kind, filter, subject: `all workflows of ${kind} that are ${source} for this cause` }
+    ? { kind, filter, subject: `all workflows of ${kind} that ${how} for this cause` }
     : { kind, key };
   // A single workflow has its repairs in its own view.
-  const canRetryAll = cause !== undefined && isWorkflow && isMany;
+  const canRetryAll = cause !== undefined && isWorkflow && isMany && source !== "failed" && !advice?.needsOtherCode;
   const isOneDelivery = cause !== undefined && !isWorkflow && !isMany && id !== undefined;
   const buttons = [
     ...canRetryAll ? [workflowButton("retry", target)] : [],
@@ -128,11 +176,12 @@ function drawGroup(group, { control, data }) {
       others,
       origin,
     ),
-    errorLines(error),
+    advice?.needsOtherCode ? box("div", "why", errorLines(error), box("p", "soft", advice.remedy)) : errorLines(error),
     box(
       "div",
       "actions",
       ...control ? buttons : [],
+      admin && source === "failed" && cause !== undefined && rerunButton(target, known),
       html("a", { href, class: "open", "aria-label": `Open ${who}` }, "Open"),
     ),
   );

@@ -1,16 +1,16 @@
 // @ts-check
 /**
- * What works in the background: queues, schedules and projections.
+ * What works in the background: schedules and projections.
  * @module
  */
 
-/** @import { ProjectionRow, QueueRow, SchedulesDocument, StoredKinds } from "../../stored/documents.ts" */
+/** @import { ProjectionRow, ScheduleRow, SchedulesDocument } from "../../stored/documents.ts" */
 /** @import { StoredView } from "./parts.js" */
 
 import { addressOf, addressWith } from "./address.js";
-import { backfillButton, deleteScheduleButton, queueButton } from "./admin_buttons.js";
+import { backfillButton, deleteScheduleButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
-import { count, duration } from "./format.js";
+import { count, dateAndTime, duration, exactSpan, localDate } from "./format.js";
 import {
   badge,
   box,
@@ -31,56 +31,8 @@ import { deliveryButtons, scheduleButton } from "./repairs.js";
 import { readRoute } from "./requests.js";
 import { valueLine } from "./value_view.js";
 
-/** @type {StoredView} */
-export async function queuesView(query, known) {
-  /** @type {{ queues: QueueRow[] }} */
-  const { queues } = await readRoute("queues", query);
-  const cards = queues.map((queue) => queueCard(queue, known));
-  const empty = queues.length === 0 && box("p", "soft", "No kind of workflow has a queue.");
-  return { title: "Queues", parts: [viewHead(["Queues"]), ...cards, empty] };
-}
-
-/**
- * @param {QueueRow} queue
- * @param {StoredKinds} known
- */
-function queueCard(queue, known) {
-  const { kind, concurrency, limit, groupLimit, rate, groupRate, isPaused, pausedUntil } = queue;
-  const { running, idle, waiting, oldestMs, runningKeys, groups = [] } = queue;
-  const slots = concurrency ?? limit;
-  const links = runningKeys.map((key) => box("li", "", linkTo("workflow", { kind, key }, key)));
-  // An operator's pause outlasts one that ends by itself.
-  const pause = (!isPaused || pausedUntil !== undefined) && queueButton("pause", queue);
-  return card(
-    kind,
-    [
-      isPaused && badge("paused"),
-      known.admin && box("div", "actions", pause, isPaused && queueButton("resume", queue)),
-    ],
-    facts({
-      "Pause ends": pausedUntil !== undefined && when(pausedUntil, known.at),
-      "Running": slots === null ? count(running) : `${count(running)} of ${count(slots)}`,
-      "Idle": idle !== undefined && count(idle),
-      "Waiting": count(waiting),
-      "Longest wait": waiting > 0 && duration(oldestMs),
-      "Limit": concurrency !== undefined && limit !== null && count(limit),
-      "Limit per group": groupLimit !== null && count(groupLimit),
-      "Rate": rate && `${count(rate.count)} in ${duration(rate.per)}`,
-      "Rate per group": groupRate && `${count(groupRate.count)} in ${duration(groupRate.per)}`,
-    }),
-    Boolean(idle) &&
-      box("p", "empty", "Idle workflows hold no slot. They wait for a retry, a time, a message, a child or a repair."),
-    links.length > 0 &&
-      box("p", "empty", running > links.length ? "Some of the running workflows:" : "Running workflows:"),
-    links.length > 0 && box("ul", "key-list", ...links),
-    groups.some(({ name }) => name !== "") && listing(groups, { keyOf: ({ name }) => name, empty: "" }, {
-      Group: ({ name }) => html("bdi", {}, name),
-      Running: ({ running }) => count(running),
-      Idle: idle !== undefined && (({ idle = 0 }) => count(idle)),
-      Waiting: ({ waiting }) => count(waiting),
-    }),
-  );
-}
+/** A run that has not started this long after its time is overdue. */
+const OVERDUE_MS = 60_000;
 
 /** @type {StoredView} */
 export async function schedulesView(query, known) {
@@ -90,9 +42,11 @@ export async function schedulesView(query, known) {
   const table = listing(schedules, { keyOf: ({ kind, name }) => `${kind}/${name}`, empty }, {
     "Schedule": ({ name }) => box("strong", "", html("bdi", {}, name)),
     "Workflow": ({ kind, isUnhosted }) => isUnhosted ? [kind, " ", box("span", "soft", "no node hosts it")] : kind,
-    "Status": ({ isPaused }) => badge(isPaused ? "paused" : "active"),
-    "Cron": ({ cron, timeZone }) => [box("code", "", cron), " ", box("span", "soft", timeZone)],
-    "Next run": ({ next }) => when(next, known.at),
+    "Status": ({ isPaused, isEnded }) => badge(isPaused ? "paused" : isEnded ? "ended" : "active"),
+    "When": drawTimes,
+    "Next run": (
+      { next },
+    ) => [when(next, known.at), " ", known.at - (next ?? Infinity) > OVERDUE_MS && badge("overdue")],
     "Last run": ({ kind, last }) => {
       if (last === undefined) return "–";
       const link = html(
@@ -105,13 +59,13 @@ export async function schedulesView(query, known) {
     "Input": known.data && (({ input }) => valueLine(input)),
     "Skipped": ({ skipped }) => count(skipped),
     "Actions": (known.control || known.admin) &&
-      (({ kind, name, isPaused }) =>
+      (({ kind, name, isPaused, isEnded, from, until }) =>
         box(
           "div",
           "actions",
-          known.control && scheduleButton(isPaused ? "resume" : "pause", kind, name),
+          known.control && !isEnded && scheduleButton(isPaused ? "resume" : "pause", kind, name),
           known.control && scheduleButton("trigger", kind, name),
-          known.admin && backfillButton(kind, name),
+          known.admin && backfillButton(kind, name, { from, until }),
           known.admin && deleteScheduleButton(kind, name),
         )),
   });
@@ -125,6 +79,17 @@ export async function schedulesView(query, known) {
     card(query.get("kind") ?? "All kinds", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
   ];
   return { title: "Schedules", parts };
+}
+
+/** A schedule's interval or cron expression, followed by its dates. @param {ScheduleRow} schedule */
+function drawTimes({ cron, timeZone, every, from, until }) {
+  const rule = every === undefined
+    ? [box("code", "", cron), " ", box("span", "soft", timeZone)]
+    : [`every ${exactSpan(every)}`];
+  const dates = Object.entries({ from, until }).map(([word, at]) =>
+    at !== undefined && box("p", "soft", `${word} `, html("time", { title: dateAndTime(at) }, localDate(at)))
+  );
+  return [...rule, ...dates];
 }
 
 /** @type {StoredView} */

@@ -11,6 +11,7 @@ const TENTHS = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
 const TIME = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
 const DAY = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" });
 const DATE_AND_TIME = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium" });
+const UNIT_MS = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 };
 
 /**
  * A count: in full up to five digits, then rounded.
@@ -50,6 +51,15 @@ export function span(ms) {
 }
 
 /**
+ * A duration in the largest unit that needs no rounding, as in "90 min".
+ * @param {number} ms
+ */
+export function exactSpan(ms) {
+  const [unit, unitMs] = Object.entries(UNIT_MS).find(([, unitMs]) => ms % unitMs === 0) ?? ["ms", 1];
+  return `${WHOLE.format(ms / unitMs)} ${unit}`;
+}
+
+/**
  * How long ago something was.
  * @param {number} ms
  */
@@ -84,11 +94,19 @@ export function dayAndTime(at, now) {
 }
 
 /**
+ * The date and the time, where the browser is.
+ * @param {number} at
+ */
+export function localDate(at) {
+  return DATE_AND_TIME.format(at);
+}
+
+/**
  * Both, where the browser is and for everybody.
  * @param {number} at
  */
 export function dateAndTime(at) {
-  return `${DATE_AND_TIME.format(at)} (${new Date(at).toISOString()})`;
+  return `${localDate(at)} (${new Date(at).toISOString()})`;
 }
 
 /**

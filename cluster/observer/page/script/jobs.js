@@ -6,28 +6,27 @@
 
 /** @import { StoredKinds, TroublesDocument } from "../../stored/documents.ts" */
 
-import { addressOf, queryOf } from "./address.js";
+import { addressOf } from "./address.js";
 import { html } from "./dom.js";
 import { count } from "./format.js";
 import { hintOf } from "./glossary.js";
 import { box, listing } from "./parts.js";
-import { queueOf, SLOW_WAIT_MS, tallyOf } from "./tallies.js";
+import { queueOf } from "./tallies.js";
 
 /**
  * The content of the panel; nothing if no kind has a queue, or a workflow that has ended without a result.
  * @param {TroublesDocument} troubles
  * @param {StoredKinds} known
  */
-export async function drawJobs({ failed = [] }, { kinds, control, data }) {
+export function drawJobs({ failed = [], recentFailures, undone }, { kinds, control, data }) {
   const mayList = control || data;
-  const reads = kinds.filter(({ type }) => type === "workflow").map(async ({ name: kind, hasQueue }) => {
-    const [queue, undone] = await Promise.all([
-      hasQueue ? queueOf(kind) : undefined,
-      mayList ? tallyOf(queryOf({ kind, status: "undone" }), SLOW_WAIT_MS) : undefined,
-    ]);
-    return { kind, hasQueue, queue, undone, failed: failed.find((one) => one.kind === kind)?.count ?? 0 };
-  });
-  const rows = (await Promise.all(reads)).filter(({ hasQueue, failed, undone }) => hasQueue || failed || undone);
+  const rows = kinds.filter(({ type }) => type === "workflow").map(({ name: kind, hasQueue }) => ({
+    kind,
+    hasQueue,
+    queue: queueOf(kind),
+    undone: mayList ? undone.find((one) => one.kind === kind) : undefined,
+    failed: failed.find((one) => one.kind === kind)?.count ?? 0,
+  })).filter(({ hasQueue, failed, undone }) => hasQueue || failed || undone?.count);
   if (rows.length === 0) return [];
   const hasQueues = rows.some(({ hasQueue }) => hasQueue);
   const title = html("h2", { id: "jobs-title", title: hintOf("Jobs") }, "Jobs");
@@ -37,8 +36,11 @@ export async function drawJobs({ failed = [] }, { kinds, control, data }) {
       Kind: ({ kind }) => html("bdi", {}, kind),
       Running: hasQueues && (({ queue }) => queue === undefined ? "–" : count(queue.running)),
       Waiting: hasQueues && (({ kind, queue }) => countLink(queue?.waiting, addressOf("queues", { kind }))),
-      Failed: ({ failed }) => box("span", failed > 0 ? "tally bad" : "", count(failed)),
-      Undone: mayList && (({ kind, undone }) => countLink(undone, addressOf("workflows", { kind, status: "undone" }))),
+      Failed: ({ kind, failed }) =>
+        box("span", failed > 0 && recentFailures.some((one) => one.kind === kind) ? "tally bad" : "", count(failed)),
+      Undone: mayList &&
+        (({ kind, undone }) =>
+          countLink(undone?.count, addressOf("workflows", { kind, status: "undone" }), undone?.isPartial)),
     }),
   ];
 }
@@ -46,7 +48,8 @@ export async function drawJobs({ failed = [] }, { kinds, control, data }) {
 /**
  * @param {number | undefined} figure
  * @param {string} href
+ * @param {boolean} [isPartial] Whether there may be more.
  */
-function countLink(figure, href) {
-  return figure === undefined ? "–" : html("a", { href }, count(figure));
+function countLink(figure, href, isPartial) {
+  return figure === undefined ? "–" : html("a", { href }, count(figure) + (isPartial ? "+" : ""));
 }

@@ -144,7 +144,7 @@ class Page {
   }
 
   #showView() {
-    this.#status.entitle(this.#views.title, this.#views.troubled);
+    this.#status.entitle(this.#views.title, this.#views.needingAttention);
     // Only the overview can be paused.
     if (this.#isPaused && !this.#views.isOverview) this.#pause();
   }

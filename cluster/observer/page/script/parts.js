@@ -14,14 +14,21 @@ import { ago, dateAndTime, span } from "./format.js";
  * A child of an element. What is `false` or undefined is left out.
  * @typedef {Node | string | false | undefined} Part
  *
+ * A view that has been drawn. If it shows counts, `redraw` draws it again with those that have arrived since.
+ * @typedef {{ title: string, parts: Part[], redraw?: () => Part[] }} Drawing
+ *
  * Reads what the query names, and draws it.
- * @typedef {(query: URLSearchParams, known: StoredKinds) => Promise<{ title: string, parts: Part[] }>} StoredView
+ * @typedef {(query: URLSearchParams, known: StoredKinds) => Promise<Drawing>} StoredView
  */
 
 /** The colour and the symbol of each status. @type {Readonly<Record<string, readonly [tone: string, icon: string]>>} */
 const LOOKS = {
   "held": ["bad", "warning"],
   "stuck": ["bad", "warning"],
+  "failed": ["bad", "close"],
+  "slow": ["warn", "idle"],
+  "overdue": ["warn", "warning"],
+  "ended": ["calm", "up"],
   "failing": ["warn", "restarting"],
   "undoing": ["warn", "undo"],
   "refused": ["warn", "close"],

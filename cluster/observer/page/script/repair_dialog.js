@@ -45,6 +45,7 @@ class RepairDialog {
   #stop = new AbortController();
   #dialog = html("dialog", { class: "repair", "aria-labelledby": "repair-title" });
   #form = html("form");
+  #effect = html("p");
   #fields = html("fieldset");
   #status = html("div", { role: "status", class: "repair-status" });
   #back = actionButton("Back", () => this.#isRunning ? this.#stop.abort() : this.#dialog.close());
@@ -63,13 +64,8 @@ class RepairDialog {
     this.#fields.append(...present([warning !== undefined && box("p", "reason warn", warning), ...fields]));
     const title = html("h2", { id: "repair-title" }, `${verb} `, html("bdi", {}, subject), "?");
     const buttons = box("div", "actions", this.#back, this.#confirm);
-    this.#form.append(
-      title,
-      html("p", {}, repair.filter === undefined ? effect : `For each of them: ${effect}`),
-      this.#fields,
-      this.#status,
-      buttons,
-    );
+    this.#effect.append(repair.filter === undefined ? effect : `For each of them: ${effect}`);
+    this.#form.append(title, this.#effect, this.#fields, this.#status, buttons);
     this.#dialog.append(this.#form);
   }
 
@@ -132,7 +128,7 @@ class RepairDialog {
       this.#setRunning(true);
       for await (progress of sendRepair(body, this.#stop.signal)) this.#showProgress(progress);
       if (!progress?.isOver) throw new Error("The connection was lost before the action finished.");
-      if (this.#repair.filter === undefined) this.#succeed(body, progress);
+      if (this.#repair.filter === undefined && !progress.held) this.#succeed(body, progress);
     } catch (error) {
       const problem = this.#stop.signal.aborted
         ? "Stopped. Changes that were in progress may still take effect."
@@ -147,7 +143,8 @@ class RepairDialog {
       if (this.#repair.filter !== undefined) await this.#countMatches(this.#repair.filter, ...this.#status.children);
       return;
     }
-    setText(byId("repair-title"), `${this.#repair.verb}: ${progress?.isOver ? "finished" : "stopped"}`);
+    setText(byId("repair-title"), `${this.#repair.verb}: ${outcomeOf(progress)}`);
+    show(this.#effect, false);
     show(this.#fields, false);
     show(this.#confirm, false);
     setText(this.#back, "Close");
@@ -161,16 +158,22 @@ class RepairDialog {
   }
 
   /** @param {RepairProgress} progress */
-  #showProgress({ total, changed, unchanged, failed, errors, isOver }) {
+  #showProgress({ total, changed, unchanged, failed, errors, isOver, held = 0, holds = [] }) {
+    const remedies = holds.map(({ key, error, remedy }) =>
+      box("div", "hold", errorBlock({ error: `${key}: ${error}` }), box("p", "", remedy))
+    );
+    if (this.#repair.filter === undefined) return this.#status.replaceChildren(...remedies);
     const handled = changed + unchanged + failed;
     const counts = [
-      `${count(changed)} changed`,
+      (changed > held || held === 0) && `${count(changed - held)} changed`,
+      held > 0 && `${count(held)} still held`,
       unchanged > 0 && `${count(unchanged)} unchanged, because the action does not apply to them`,
       failed > 0 && `${count(failed)} failed`,
     ];
     this.#status.replaceChildren(
       html("progress", { max: `${total}`, value: `${handled}`, "aria-label": "Progress" }),
       html("p", {}, `${isOver ? "Finished" : `${count(handled)} of ${count(total)}`}: ${present(counts).join(", ")}.`),
+      ...remedies,
       ...errors.map(({ key, error }) => errorBlock({ error: `${key}: ${error}` })),
     );
   }
@@ -187,6 +190,12 @@ class RepairDialog {
     setTimeout(() => toast.remove(), TOAST_MS);
     done?.(body);
   }
+}
+
+/** How a repair has ended, for the title of its dialog. @param {RepairProgress | undefined} progress */
+function outcomeOf(progress) {
+  if (!progress?.isOver) return "stopped";
+  return progress.held ? `${plural(progress.held, "workflow is", "workflows are")} still held` : "finished";
 }
 
 /**

@@ -1,55 +1,73 @@
 // @ts-check
 /**
- * The counts above a list. A count takes longer the more workflows there are, so the list does not wait for it.
+ * The counts of workflows and of queues. A count can take long, so a view does not wait for it, but draws itself again
+ * when the count arrives.
  * @module
  */
 
-/** @import { QueueRow } from "../../stored/documents.ts" */
+/** @import { CountDocument, QueueRow } from "../../stored/documents.ts" */
 
+import { queryOf } from "./address.js";
 import { REPAIRS } from "./repair_dialog.js";
 import { readRoute } from "./requests.js";
 
-/** How long a list waits for its counts. A later drawing shows those that have come meanwhile. */
+/** How long a view waits for its counts, so that fast ones appear together with it. */
 const TALLY_WAIT_MS = 400;
-/** How long a drawing waits for a queue, whose node may be away, or for a count that is all it has to show. */
-export const SLOW_WAIT_MS = 3_000;
-/** A count is repeated after this multiple of its time. */
+/** A slow count of workflows is repeated after this multiple of its time. */
 const TALLY_PAUSE_FACTOR = 50;
-/** Counts that are kept: those of the last few filters. */
-const TALLIES_MAX = 64;
+/** Counts that are kept: those of the last few filters, and of the queues. */
+const TALLIES_MAX = 256;
 
-/** By filter. @type {Map<string, { count?: number, staleAt: number }>} */
+/** Emits `"counted"` when a count has arrived too late for the view that has asked for it. */
+export const TALLIES = new EventTarget();
+
+/**
+ * The latest responses, by route and query.
+ * @type {Map<string, { response?: Partial<CountDocument & { queues: QueueRow[] }>, staleAt: number }>}
+ */
 const tallies = new Map();
 REPAIRS.addEventListener("repaired", () => tallies.clear());
 
-/**
- * How many workflows match a filter; undefined while that is not known.
- * @param {URLSearchParams} filter
- * @param {number} [waitMs]
- */
-export async function tallyOf(filter, waitMs = TALLY_WAIT_MS) {
-  const tally = tallies.get(`${filter}`) ?? { staleAt: 0 };
-  tallies.set(`${filter}`, tally);
-  if (tallies.size > TALLIES_MAX) tallies.delete(tallies.keys().next().value ?? "");
-  const start = performance.now();
-  if (start >= tally.staleAt) {
-    tally.staleAt = Infinity;
-    // If the filter is wrong or the store is away, the list says so.
-    const read = readRoute("count", filter).catch(() => ({})).then(({ count }) => {
-      const tookMs = performance.now() - start;
-      Object.assign(tally, { count, staleAt: tookMs < TALLY_WAIT_MS ? 0 : start + tookMs * TALLY_PAUSE_FACTOR });
-    });
-    await Promise.race([read, new Promise((resolve) => setTimeout(resolve, waitMs))]);
-  }
-  return tally.count;
+/** How many workflows match a filter; undefined while that is not known. @param {URLSearchParams} filter */
+export function tallyOf(filter) {
+  return tallies.get(`count?${filter}`)?.response?.count;
+}
+
+/** The counts of a kind's queue; undefined while they are not known. @param {string} kind */
+export function queueOf(kind) {
+  return tallies.get(`queues?${queryOf({ kind })}`)?.response?.queues?.[0];
+}
+
+/** Updates {@linkcode tallyOf}, and waits a moment for that. @param {URLSearchParams} filter */
+export function countWorkflows(filter) {
+  return readTally("count", filter, TALLY_PAUSE_FACTOR);
+}
+
+/** Updates {@linkcode queueOf}, and waits a moment for that. @param {string} kind */
+export function countQueue(kind) {
+  return readTally("queues", queryOf({ kind }), 1);
 }
 
 /**
- * The counts of a kind's queue; undefined if it does not answer in time.
- * @param {string} kind
- * @returns {Promise<QueueRow | undefined>}
+ * @param {string} route
+ * @param {URLSearchParams} query
+ * @param {number} pauseFactor
  */
-export function queueOf(kind) {
-  const read = readRoute("queues", new URLSearchParams({ kind })).then(({ queues }) => queues[0], () => undefined);
-  return Promise.race([read, new Promise((resolve) => setTimeout(resolve, SLOW_WAIT_MS))]);
+async function readTally(route, query, pauseFactor) {
+  const id = `${route}?${query}`;
+  const tally = tallies.get(id) ?? { staleAt: 0 };
+  tallies.delete(id);
+  tallies.set(id, tally);
+  if (tallies.size > TALLIES_MAX) tallies.delete(tallies.keys().next().value ?? "");
+  const start = performance.now();
+  if (start < tally.staleAt) return;
+  tally.staleAt = Infinity;
+  let isLate = false;
+  // If the filter is wrong or the store is away, the list says so.
+  const read = readRoute(route, query).catch(() => ({})).then((response) => {
+    Object.assign(tally, { response, staleAt: isLate ? start + (performance.now() - start) * pauseFactor : 0 });
+    if (isLate) TALLIES.dispatchEvent(new Event("counted"));
+  });
+  await Promise.race([read, new Promise((resolve) => setTimeout(resolve, TALLY_WAIT_MS))]);
+  isLate = true;
 }

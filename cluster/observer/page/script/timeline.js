@@ -11,7 +11,7 @@ import { sendButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
 import { count, dateAndTime, dayAndTime, duration, plural, span, timeOrDay } from "./format.js";
 import { badge, box, card, errorBlock, facts, hasEnded, keyed, linkTo, pageLink, toneOf, when } from "./parts.js";
-import { skipButton, workflowButton } from "./repairs.js";
+import { skipButton, wakeButton, workflowButton } from "./repairs.js";
 import { TimeAxis } from "./time_axis.js";
 import { valueLine, valueTree } from "./value_view.js";
 
@@ -147,6 +147,7 @@ function drawEntry(entry, workflow, known) {
     /^(pending|failing|held|undoing)$/.test(entry.status);
   const isFirstOfMany = entries.some((other) => other.name === `${name}#2`);
   const buttons = [
+    !hasEnded(status) && entry.kind === "sleep" && entry.status === "pending" && wakeButton(workflow, entry),
     isSkippable && skipButton(entry.status === "undoing" ? "skipUndo" : "skip", { kind, key }, workflow, entry),
     isSkippable && entry.status === "held" && entry.hasUndo !== false &&
     skipButton("skipUndo", { kind, key }, workflow, entry),

@@ -5,19 +5,21 @@
  */
 
 /** @import { StoredKinds, TroublesDocument } from "../../stored/documents.ts" */
-/** @import { StoredView } from "./parts.js" */
+/** @import { Part, StoredView } from "./parts.js" */
 
 import { actorsView, actorView, findView } from "./actor_views.js";
 import { addressOf, currentAddress } from "./address.js";
-import { drawAttention } from "./attention.js";
-import { projectionsView, queuesView, schedulesView } from "./background_views.js";
+import { attentionCount, drawAttention } from "./attention.js";
+import { projectionsView, schedulesView } from "./background_views.js";
 import { byId, setAttribute, setText, show } from "./dom.js";
 import { count } from "./format.js";
 import { drawJobs } from "./jobs.js";
 import { present } from "./parts.js";
 import { patchChildren } from "./patch.js";
+import { queuesView } from "./queues_view.js";
 import { REPAIRS } from "./repair_dialog.js";
 import { problemOf, readRoute } from "./requests.js";
+import { countQueue, TALLIES } from "./tallies.js";
 import { noteListed } from "./trouble.js";
 import { valueView } from "./value_view.js";
 import { workflowView } from "./workflow_view.js";
@@ -71,8 +73,8 @@ class Refresher {
 export class Views {
   #view = new Refresher((isCurrent) => this.#readView(isCurrent));
   #troubles = new Refresher((isCurrent) => this.#readTroubles(isCurrent));
-  /** It has its own pace, so that a slow count does not delay the troubles. */
-  #jobs = new Refresher((isCurrent) => this.#readJobs(isCurrent));
+  /** Draws the counts that are shown again, without reading anything. @type {(() => void) | undefined} */
+  #redraw;
   #onChange;
   #hasStore = false;
   /** The fragment of the URL whose view is drawn. */
@@ -81,6 +83,8 @@ export class Views {
   title = "";
   /** How many workflows and durable actors are in trouble. */
   troubled = 0;
+  /** The same, with the jobs that have recently failed or wait in a slow queue. */
+  needingAttention = 0;
 
   /** @param {() => void} onChange Called when the view, its title or the number of troubles may have changed. */
   constructor(onChange) {
@@ -95,6 +99,7 @@ export class Views {
     addEventListener("hashchange", () => this.#navigate());
     document.addEventListener("visibilitychange", () => document.hidden || this.#refresh());
     REPAIRS.addEventListener("repaired", () => this.#refresh(AFTER_REPAIR_MS));
+    TALLIES.addEventListener("counted", () => this.#redraw?.());
     byId("find").addEventListener("submit", (event) => {
       event.preventDefault();
       const input = byId("find-key");
@@ -108,15 +113,12 @@ export class Views {
     if (this.#hasStore) return;
     this.#hasStore = true;
     this.#troubles.now();
-    this.#jobs.now();
   }
 
   /** @param {number} [nextMs] */
   #refresh(nextMs) {
     this.#view.now(nextMs);
-    if (!this.#hasStore) return;
-    this.#troubles.now(nextMs);
-    this.#jobs.now(nextMs);
+    if (this.#hasStore) this.#troubles.now(nextMs);
   }
 
   #navigate() {
@@ -127,6 +129,7 @@ export class Views {
     }
     // Until the new view is there, the buttons of the old one must not be taken for its own.
     byId("view").classList.add("stale");
+    this.#redraw = undefined;
     if (this.isOverview) {
       this.title = this.#drawn = "";
       byId("view").replaceChildren();
@@ -142,9 +145,10 @@ export class Views {
     const [node, problem] = [byId("view"), byId("view-problem")];
     if (draw === undefined) return show(problem, false);
     try {
-      const { title, parts } = await draw(query, await readRoute("kinds"));
+      const { title, parts, redraw } = await draw(query, await readRoute("kinds"));
       if (!isCurrent()) return;
-      patchChildren(node, present(parts).map((part) => typeof part === "string" ? new Text(part) : part));
+      patchView(parts);
+      this.#redraw = redraw && (() => patchView(redraw()));
       if (this.#drawn !== location.hash) {
         for (const form of node.querySelectorAll("form")) form.reset();
         if (title !== this.title || query.has("after")) scrollTo(0, 0);
@@ -154,6 +158,7 @@ export class Views {
       show(problem, false);
     } catch (error) {
       if (!isCurrent()) return;
+      this.#redraw = undefined;
       // A filter that was refused stays, so that it can be corrected.
       if (!this.#drawn.startsWith(`#/${view}`) || query.has("key") && this.#drawn !== location.hash) {
         node.replaceChildren();
@@ -182,23 +187,36 @@ export class Views {
     show(byId("find"), known.data || known.control);
     show(byId("navigation"), true);
     this.troubled = troubles.total;
+    this.needingAttention = attentionCount(troubles);
     noteListed(troubles.groups, known.at);
-    setText(byId("troubles-count"), count(troubles.total));
-    show(byId("troubles-count"), troubles.total > 0);
+    setText(byId("troubles-count"), count(this.needingAttention));
+    show(byId("troubles-count"), this.needingAttention > 0);
     // Once there was trouble, the panel stays, to say that it is over.
-    if (troubles.total > 0 || troubles.gaps.length > 0) show(byId("attention"), true);
+    if (this.needingAttention > 0 || troubles.gaps.length > 0) show(byId("attention"), true);
     patchChildren(byId("attention"), drawAttention(troubles, known).filter((part) => part instanceof Node));
+    if (this.isOverview) this.#showJobs(troubles, known);
     this.#onChange();
   }
 
-  /** @param {() => boolean} isCurrent */
-  async #readJobs(isCurrent) {
-    if (!this.isOverview) return;
-    const jobs = await readTroubles().then((read) => read && drawJobs(...read));
-    if (!isCurrent() || jobs === undefined) return;
-    patchChildren(byId("jobs"), jobs);
-    show(byId("jobs"), jobs.length > 0);
+  /**
+   * The queues are read in the background, so that a slow one does not delay the next read of the troubles.
+   * @param {TroublesDocument} troubles
+   * @param {StoredKinds} known
+   */
+  async #showJobs(troubles, known) {
+    this.#redraw = () => {
+      const jobs = drawJobs(troubles, known);
+      patchChildren(byId("jobs"), jobs);
+      show(byId("jobs"), jobs.length > 0);
+    };
+    await Promise.all(known.kinds.filter(({ hasQueue }) => hasQueue).map(({ name }) => countQueue(name)));
+    this.#redraw?.();
   }
+}
+
+/** @param {readonly Part[]} parts */
+function patchView(parts) {
+  patchChildren(byId("view"), present(parts).map((part) => typeof part === "string" ? new Text(part) : part));
 }
 
 /**

@@ -1,0 +1,129 @@
+// @ts-check
+/**
+ * The buttons that pause, resume and limit a queue or one of its groups. They need the option `admin`.
+ * @module
+ */
+
+/** @import { GroupRow, QueueRow } from "../../stored/documents.ts" */
+/** @import { Limit, LimitName } from "./queue_limits.js" */
+
+import { actionButton, field } from "./parts.js";
+import { enteredLimit, GROUP_LIMIT_NAMES, limitFields, LIMITS, limitText } from "./queue_limits.js";
+import { confirmRepair } from "./repair_dialog.js";
+
+const ONE_AT_A_TIME = "A limit of 1 runs one workflow at a time, and your code may rely on that. Check that before " +
+  "you raise it.";
+
+/**
+ * The buttons that pause and resume a queue, or one of its groups.
+ * @param {QueueRow} queue
+ * @param {GroupRow} [group]
+ */
+export function pauseButtons(queue, group) {
+  const { kind, concurrency } = queue;
+  const { isPaused, pausedUntil } = group ?? queue;
+  const subject = group === undefined ? `the queue of ${kind}` : `the group "${group.name}" of ${kind}`;
+  const which = group === undefined ? "workflows" : "workflows of this group";
+  const pause = () =>
+    confirmRepair({
+      verb: "Pause",
+      subject,
+      effect: `No further ${which} begin, even after a restart. Running ones continue, and new ones wait.`,
+      ...concurrency !== undefined &&
+        { warning: "This queue has a concurrency, so retries, undos and the steps after a wait are paused too." },
+      body: { action: "pause-queue", kind, group: group?.name },
+      fields: [field("For how many minutes (until resumed if empty)", { name: "minutes", type: "number", min: "1" })],
+      request: ({ minutes }) => minutes === undefined ? {} : { forMs: Number(minutes) * 60_000 },
+    });
+  const stillPaused = group === undefined
+    ? queue.pausedGroups !== undefined && "The groups that are paused stay paused."
+    : queue.isPaused && "The whole queue is paused too, so nothing begins until you resume that.";
+  const resume = () =>
+    confirmRepair({
+      verb: "Resume",
+      subject,
+      effect: `The waiting ${which} begin, as fast as the limits of the queue allow.`,
+      ...stillPaused && { warning: stillPaused },
+      body: { action: "resume-queue", kind, group: group?.name },
+    });
+  const noun = group === undefined ? " queue" : "";
+  return [
+    // An operator's pause outlasts one that ends by itself.
+    (!isPaused || pausedUntil !== undefined) && actionButton(`Pause${noun}`, pause),
+    isPaused && actionButton(`Resume${noun}`, resume),
+  ];
+}
+
+/**
+ * @param {QueueRow} queue
+ * @param {LimitName} name
+ */
+export function changeLimitButton(queue, name) {
+  const { kind, [name]: limit } = queue;
+  const { title, meaning } = LIMITS[name];
+  const open = () =>
+    confirmRepair({
+      verb: "Change",
+      subject: `the ${title.toLowerCase()} of ${kind}`,
+      effect: `Sets ${meaning}. The value outlasts restarts and deployments until you reset it. Running workflows ` +
+        "continue.",
+      ...limit === 1 && { warning: ONE_AT_A_TIME },
+      body: { action: "limit-queue", kind },
+      fields: limitFields(name, limit ?? undefined),
+      request(typed) {
+        const entered = enteredLimit(name, typed);
+        if (entered === undefined) throw new Error("Enter a number.");
+        return { limits: { [name]: requested(entered) } };
+      },
+    });
+  return actionButton("Change", open);
+}
+
+/**
+ * @param {QueueRow} queue
+ * @param {LimitName} name
+ */
+export function resetLimitButton(queue, name) {
+  const { kind, hosted, [name]: limit } = queue;
+  const repair = {
+    verb: "Reset",
+    subject: `the ${LIMITS[name].title.toLowerCase()} of ${kind}`,
+    effect: `Removes the override (${limitText(limit)}). The hosted value applies again: ${limitText(hosted?.[name])}.`,
+    body: { action: "limit-queue", kind, limits: { [name]: "hosted" } },
+  };
+  return actionButton("Reset", () => confirmRepair(repair));
+}
+
+/**
+ * @param {QueueRow} queue
+ * @param {GroupRow} group
+ */
+export function groupLimitsButton({ kind, groupLimit, groupRate }, { name: group, overrides = {} }) {
+  const open = () =>
+    confirmRepair({
+      verb: "Limit",
+      confirm: "Save limits",
+      subject: `the group "${group}" of ${kind}`,
+      effect: "Sets limits for this group alone. They outlast restarts and deployments. Leave one empty to use the " +
+        `queue's (limit per group: ${limitText(groupLimit)}, rate per group: ${limitText(groupRate)}).`,
+      ...groupLimit === 1 && { warning: ONE_AT_A_TIME },
+      body: { action: "limit-queue", kind, group },
+      fields: GROUP_LIMIT_NAMES.flatMap((name) => limitFields(name, overrides[name])),
+      request(typed) {
+        // A limit that was not edited is not sent, because someone else may have changed it meanwhile.
+        const edited = GROUP_LIMIT_NAMES.flatMap((name) => {
+          const entered = enteredLimit(name, typed);
+          return JSON.stringify(entered) === JSON.stringify(overrides[name]) ? [] : [[name, requested(entered)]];
+        });
+        if (edited.length === 0) throw new Error("You have changed no limit.");
+        return { limits: Object.fromEntries(edited) };
+      },
+      news: () => `Saved the limits of the group "${group}" of ${kind}`,
+    });
+  return actionButton("Limits", open);
+}
+
+/** A limit as the route takes it. @param {Limit} limit */
+function requested(limit) {
+  return limit === undefined ? "hosted" : limit ?? "unlimited";
+}

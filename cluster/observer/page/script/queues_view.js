@@ -1,0 +1,123 @@
+// @ts-check
+/**
+ * The queues: their counts, their limits and their groups.
+ * @module
+ */
+
+/** @import { GroupRow, QueueRow, StoredKinds } from "../../stored/documents.ts" */
+/** @import { Part, StoredView } from "./parts.js" */
+
+import { addressWith } from "./address.js";
+import { html } from "./dom.js";
+import { count, duration } from "./format.js";
+import { badge, box, card, facts, field, filterForm, linkTo, listing, viewHead, when } from "./parts.js";
+import { changeLimitButton, groupLimitsButton, pauseButtons, resetLimitButton } from "./queue_buttons.js";
+import { GROUP_LIMIT_NAMES, LIMIT_NAMES, LIMITS, limitText } from "./queue_limits.js";
+import { readRoute } from "./requests.js";
+
+/** @type {StoredView} */
+export async function queuesView(query, known) {
+  /** @type {{ queues: QueueRow[] }} */
+  const { queues } = await readRoute("queues", query);
+  const cards = queues.map((queue) => queueCard(queue, query.get("group"), known));
+  const empty = queues.length === 0 && box("p", "soft", "No kind of workflow has a queue.");
+  const note = queues.length > 0 && !known.admin &&
+    box("p", "soft", "To pause or limit a queue, pass ", box("code", "", "admin: true"), " to the observer.");
+  return { title: "Queues", parts: [viewHead(["Queues"], [note]), ...cards, empty] };
+}
+
+/**
+ * @param {QueueRow} queue
+ * @param {string | null} sought The name of the group that was searched for.
+ * @param {StoredKinds} known
+ */
+function queueCard(queue, sought, known) {
+  const { kind, concurrency, limit, isPaused, pausedUntil, pausedGroups } = queue;
+  const { running, idle, waiting, oldestMs, runningKeys } = queue;
+  const slots = concurrency ?? limit;
+  const links = runningKeys.map((key) => box("li", "", linkTo("workflow", { kind, key }, key)));
+  return card(
+    kind,
+    [isPaused && badge("paused"), known.admin && box("div", "actions", ...pauseButtons(queue))],
+    facts({
+      "Pause ends": pausedUntil !== undefined && when(pausedUntil, known.at),
+      "Running": slots === null ? count(running) : `${count(running)} of ${count(slots)}`,
+      "Idle": idle !== undefined && count(idle),
+      "Waiting": count(waiting),
+      // The wait leaves out paused groups, so it can be 0 while workflows wait.
+      "Longest wait": oldestMs > 0 && duration(oldestMs),
+      "Paused groups": pausedGroups !== undefined && count(pausedGroups),
+    }),
+    Boolean(idle) &&
+      box("p", "empty", "Idle workflows hold no slot. They wait for a retry, a time, a message, a child or a repair."),
+    links.length > 0 &&
+      box("p", "empty", running > links.length ? "Some of the running workflows:" : "Running workflows:"),
+    links.length > 0 && box("ul", "key-list", ...links),
+    drawLimits(queue, known),
+    ...drawGroups(queue, sought, known),
+  );
+}
+
+/**
+ * An admin also sees the limits that the queue does not have, to be able to set them.
+ * @param {QueueRow} queue
+ * @param {StoredKinds} known
+ */
+function drawLimits(queue, { admin }) {
+  const { overrides = {}, hosted = {} } = queue;
+  const names = LIMIT_NAMES.filter((name) => admin || queue[name] || name in overrides);
+  return names.length > 0 && listing(names, { keyOf: (name) => name, empty: "" }, {
+    "Setting": (name) => LIMITS[name].title,
+    "In force": (name) => [
+      limitText(queue[name]),
+      " ",
+      name in overrides && box("span", "tag", `overridden, hosted: ${limitText(hosted[name])}`),
+    ],
+    "Actions": admin &&
+      ((name) =>
+        box("div", "actions", changeLimitButton(queue, name), name in overrides && resetLimitButton(queue, name))),
+  });
+}
+
+/**
+ * The route lists only some of the groups, so a search field finds the others.
+ * @param {QueueRow} queue
+ * @param {string | null} sought
+ * @param {StoredKinds} known
+ * @returns {Part[]}
+ */
+function drawGroups(queue, sought, { admin, at }) {
+  const { kind, groups, idle } = queue;
+  if (groups === undefined) return [];
+  const hasNames = groups.some(({ name }) => name !== "");
+  // The workflows of a kind without groups are all in one that has no name.
+  if (groups.length > 0 && !hasNames) return [];
+  const search = filterForm(
+    html("input", { type: "hidden", name: "kind", value: kind }),
+    field("Find a group by its exact name", { name: "group", value: sought ?? "" }),
+  );
+  if (sought !== null) search.append(html("a", { href: addressWith({ group: undefined }) }, "Show all groups"));
+  const largestFirst = groups.toSorted((a, b) => b.waiting - a.waiting);
+  const table = hasNames && listing(largestFirst, { keyOf: ({ name }) => name, empty: "" }, {
+    "Group": ({ name }) => html("bdi", {}, name),
+    "Status": groups.some(({ isPaused }) => isPaused) &&
+      (({ isPaused, pausedUntil }) => [
+        isPaused && badge("paused"),
+        pausedUntil !== undefined && box("span", "soft", " ends ", when(pausedUntil, at)),
+      ]),
+    "Running": ({ running }) => count(running),
+    "Idle": idle !== undefined && (({ idle = 0 }) => count(idle)),
+    "Waiting": ({ waiting }) => count(waiting),
+    "Own limits": groups.some(({ overrides }) => overrides) && ownLimitsText,
+    "Actions": admin &&
+      ((group) =>
+        group.name !== "" && box("div", "actions", ...pauseButtons(queue, group), groupLimitsButton(queue, group))),
+  });
+  return [search, table];
+}
+
+/** @param {GroupRow} group */
+function ownLimitsText({ overrides = {} }) {
+  return GROUP_LIMIT_NAMES.filter((name) => name in overrides)
+    .map((name) => `${name === "groupRate" ? "rate" : "limit"}: ${limitText(overrides[name])}`).join(", ");
+}
