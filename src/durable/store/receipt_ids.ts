@@ -1,0 +1,31 @@
+/**
+ * The ids and the place of receipts in the table of idempotency records. See `host/receipts.ts` for their purpose.
+ * @module
+ */
+
+import { entityIdOf, kindOf } from "./turn.ts";
+
+/** The prefix of the id of a receipt for Cinema's own resends. */
+export const REPAIR_ID = "~repair ";
+
+/** The prefix of the id under which the answer to an HTTP request's change is stored. */
+export const REQUEST_ID = "~request ";
+
+/**
+ * How long a repeat of an HTTP request is recognized. It is longer than a proxy usually waits before it tries another
+ * replica. It is short, because a script may have copied a request with its id, and mean each run as a new request.
+ */
+export const REQUEST_KEPT_MS = 120_000;
+
+/** Whether an id belongs to the change of an HTTP request. */
+export function isRequestId(id: string): boolean {
+  return id.startsWith(REQUEST_ID);
+}
+
+/**
+ * Returns the stream in which an actor's answer is stored. A receipt has a stream of its own. In the actor's stream, it
+ * would keep the actor's key after an erasure, and block an import of that actor.
+ */
+export function answerStreamOf(entityId: string, id: string): string {
+  return id.startsWith(REPAIR_ID) || isRequestId(id) ? entityIdOf(kindOf(entityId), id) : entityId;
+}
