@@ -1,0 +1,57 @@
+/**
+ * Checks the risks of a fork against the state of its children, and reports those that apply.
+ * @module
+ */
+
+import { ignore } from "../../../base/waiting/ignore.ts";
+import { type DurableEvent, mereAdvice } from "../../common/events.ts";
+import { entityIdOf, keyOf, kindOf } from "../../store/turn.ts";
+import type { WorkflowStatus } from "../api/kind.ts";
+import { type ForkRisk, textOfRisk } from "../history/fork_risks.ts";
+import type { DurableAddress } from "../history/watcher.ts";
+import type { HistoryPage } from "../index/history_pages.ts";
+import type { ForkCalls } from "../journal/fork_calls.ts";
+import type { WorkflowClient } from "./client.ts";
+
+/** How long `fork()` waits for the state of a child that matters only for a warning. No node may host its kind. */
+const LOOKUP_TIMEOUT_MS = 5_000;
+
+/** Returns the risks of a fork of the workflow `source` that apply. It leaves out children that cannot be reached. */
+export async function confirmRisks(client: WorkflowClient, source: string, calls: ForkCalls): Promise<ForkRisk[]> {
+  const { risks = [], family } = calls;
+  const isInFamily = ({ kind, key }: DurableAddress) => kind === kindOf(source) && family.includes(key);
+  const confirmed = await Promise.all(
+    risks.map((risk) => applies(client, risk, isInFamily).catch(ignore("A fork does not depend on this child"))),
+  );
+  return risks.filter((_, at) => confirmed[at]);
+}
+
+/** Emits one `"warning"` for each type of risk of the fork from `source` to `target`. */
+export function warnOfRisks(client: WorkflowClient, source: string, target: string, risks: readonly ForkRisk[]): void {
+  for (const [first, ...others] of Map.groupBy(risks, ({ type }) => type).values()) {
+    const text = textOfRisk(first!, keyOf(target), others.length);
+    const event: DurableEvent = { kind: "warning", workflow: kindOf(source), key: keyOf(source), text };
+    mereAdvice.add(event);
+    client.emit(event);
+  }
+}
+
+async function applies(
+  client: WorkflowClient,
+  risk: ForkRisk,
+  isInFamily: (workflow: DurableAddress) => boolean,
+): Promise<boolean> {
+  if (risk.type === "held") return true;
+  // What a workflow sends to itself does not concern a child.
+  if (isInFamily(risk.child)) return false;
+  const entityId = entityIdOf(risk.child.kind, risk.child.key);
+  const options = { timeout: LOOKUP_TIMEOUT_MS };
+  const { kind, parent } = await client.operate<WorkflowStatus>(entityId, { name: "status" }, options);
+  if (kind === "none" || kind === "undone") return false;
+  if (risk.type === "old-key") return kind !== "done";
+  // The fork repeats the command that has started such a child, so a second run is what the operator has asked for.
+  if (risk.type === "second-child" && parent && isInFamily(parent) && !risk.hasEarlierRounds) return false;
+  const page = await client.operate<HistoryPage | null>(entityId, { name: "history", from: 0, limit: 0 }, options);
+  if (risk.type === "second-child") return (page?.startedAt ?? Infinity) <= risk.forkedAt;
+  return kind === "done" && (page?.endedAt ?? Infinity) <= (risk.endedBy ?? Infinity);
+}

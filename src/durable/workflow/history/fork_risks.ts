@@ -1,0 +1,53 @@
+/**
+ * The ways in which the new key of a fork may do harm. `fork()` warns of them, and does not refuse the fork, because
+ * the same history is harmless in another program: a second run of a child may be just what the operator wants.
+ * @module
+ */
+
+import { entityIdOf } from "../../store/turn.ts";
+import type { DurableAddress } from "./watcher.ts";
+
+/** A risk that the trial replay has found. A risk with a `child` applies only if that child's state confirms it. */
+export type ForkRisk =
+  /** The code does not ask for this copied command under the new key, although it does under the old one. */
+  | { readonly type: "held"; readonly name: string }
+  /** A copied command has sent the old key to this child. Applies if the child has not ended. */
+  | { readonly type: "old-key"; readonly child: DurableAddress }
+  /**
+   * The fork would use `newKey` in place of this child. Applies if the child had begun at `forkedAt`, and was started
+   * by a step, by another program, or before `again()`.
+   */
+  | {
+    readonly type: "second-child";
+    readonly child: DurableAddress;
+    readonly newKey: string;
+    readonly forkedAt: number;
+    readonly hasEarlierRounds: boolean;
+  }
+  /** The fork may join this child with an undo. Applies if the child has succeeded, and did so by `endedBy`, if set. */
+  | { readonly type: "claimed-undo"; readonly child: DurableAddress; readonly endedBy?: number | undefined };
+
+/** The text of the warning for the fork `to`. `others` is the number of further risks of the same type. */
+export function textOfRisk(risk: ForkRisk, to: string, others: number): string {
+  const fork = `The fork "${to}"`;
+  if (risk.type === "held") {
+    return `${fork} will be held, because its code does not ask for "${risk.name}" under the new key. Terminate the ` +
+      "fork, and fork from that step or an earlier one. Use the key in a step's name only in its unchanged form";
+  }
+  const child = `/${entityIdOf(risk.child.kind, risk.child.key)}`;
+  const more = others === 0 ? "" : `. The same applies to ${others} more of its children`;
+  switch (risk.type) {
+    case "old-key":
+      return `${fork} keeps the running child ${child}, which was given the old key. If that child sends a message to ` +
+        `the old key, or waits for a message that contains it, send that message yourself, or the fork may wait ` +
+        `forever${more}`;
+    case "second-child":
+      return `${fork} will use /${entityIdOf(risk.child.kind, risk.newKey)} in place of ${child}, which was started ` +
+        "in a step, by another program or before again(). So the old child gets nothing from the fork, and its work " +
+        `may be done a second time. If that is wrong, terminate the fork and its new child${more}`;
+    case "claimed-undo":
+      return `${fork} cannot call ${child} with an undo, because an earlier call has claimed that undo. If its code ` +
+        "makes that call, the call is rejected and the fork is undone, or with the option rerun the child runs " +
+        `again. To prevent that, terminate the fork${more}`;
+  }
+}
