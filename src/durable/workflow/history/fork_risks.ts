@@ -1,6 +1,6 @@
 /**
- * The ways in which the new key of a fork may do harm. `fork()` warns of them, and does not refuse the fork, because
- * the same history is harmless in another program: a second run of a child may be just what the operator wants.
+ * The ways in which the new key of a fork may do harm. `fork()` refuses only a fork that is certain to go wrong. It warns
+ * of the others, because the same history can be harmless: a second run of a child may be what the operator wants.
  * @module
  */
 
@@ -24,8 +24,17 @@ export type ForkRisk =
     readonly forkedAt: number;
     readonly hasEarlierRounds: boolean;
   }
-  /** The fork may join this child with an undo. Applies if the child has succeeded, and did so by `endedBy`, if set. */
-  | { readonly type: "claimed-undo"; readonly child: DurableAddress; readonly endedBy?: number | undefined };
+  /**
+   * The fork may join this child with an undo, as the original's call did. Applies if the child has succeeded, because
+   * that call then keeps its claim to the undo. With `endedBy`, a child that has ended later has released the claim.
+   */
+  | {
+    readonly type: "claimed-undo";
+    readonly child: DurableAddress;
+    /** Whether the trial replay has shown that the fork makes this call. */
+    readonly isCertain: boolean;
+    readonly endedBy?: number | undefined;
+  };
 
 /** The text of the warning for the fork `to`. `others` is the number of further risks of the same type. */
 export function textOfRisk(risk: ForkRisk, to: string, others: number): string {

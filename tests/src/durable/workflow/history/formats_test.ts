@@ -11,6 +11,7 @@ import { assertAheadContinues } from "../fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
+import { assertForksContinue } from "../fixtures/forks.ts";
 import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
 import { assertRerunsContinue } from "../fixtures/reruns.ts";
 import { assertStrictContinues } from "../fixtures/strict_continued.ts";
@@ -45,6 +46,12 @@ Deno.test("concurrency-limited jobs in a stored fixture resume in order and keep
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertConcurrencyContinues(store);
+  }));
+
+Deno.test("a fork in a stored fixture joins the children of its original, and waits for its own key", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertForksContinue(store);
   }));
 
 Deno.test("failed jobs in a stored fixture keep the names of their failed steps", () =>
