@@ -20,7 +20,7 @@ export interface OutputOptions {
  *
  * - `"begun"`: an attempt of `step` has started writing. Discard what this step has written before;
  * - `"wrote"`: the next `chunks` of that attempt;
- * - `"reset"`: the output has expired, or the store was restored. Discard all of it, and the cursor;
+ * - `"reset"`: the output has expired or was erased, or the store was restored. Discard all of it, and the cursor;
  * - `"ended"`: the workflow is over, with a `result` or a `rejection`. The stream then closes.
  *
  * @typeParam R The result.

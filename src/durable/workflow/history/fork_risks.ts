@@ -1,6 +1,6 @@
 /**
- * The ways in which the new key of a fork may do harm. `fork()` refuses only a fork that is certain to go wrong. It warns
- * of the others, because the same history can be harmless: a second run of a child may be what the operator wants.
+ * The ways in which the new key of a fork may do harm. `fork()` refuses only a fork that is certain to go wrong, and
+ * warns of the others. The same history can be harmless: a second run of a child may be what the operator wants.
  * @module
  */
 
@@ -47,8 +47,8 @@ export function textOfRisk(risk: ForkRisk, to: string, others: number): string {
   const more = others === 0 ? "" : `. The same applies to ${others} more of its children`;
   switch (risk.type) {
     case "old-key":
-      return `${fork} keeps the running child ${child}, which was given the old key. If that child sends a message to ` +
-        `the old key, or waits for a message that contains it, send that message yourself, or the fork may wait ` +
+      return `${fork} keeps the running child ${child}, which was given the old key. If that child sends a message ` +
+        "to the old key, or waits for a message that contains it, send that message yourself, or the fork may wait " +
         `forever${more}`;
     case "second-child":
       return `${fork} will use /${entityIdOf(risk.child.kind, risk.newKey)} in place of ${child}, which was started ` +
