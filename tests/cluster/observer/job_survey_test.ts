@@ -148,6 +148,6 @@ async function idleCost(undone: number): Promise<number> {
 Deno.test("an idle overview costs the store little, however many workflows are undone", async () => {
   const [none, many, more] = [await idleCost(0), await idleCost(UNDONE_READ_MAX), await idleCost(3 * UNDONE_READ_MAX)];
   assertEquals(more, many);
-  // An overview that counts the undone workflows with each refresh makes this many calls, even in an empty store.
-  assert(none <= many && many <= 420, `${none} and ${many} calls`);
+  // Five calls for each refresh is what the held and failing workflows may cost. The survey must fit in beside them.
+  assert(none <= many && many <= 5 * 60, `${none} and ${many} calls`);
 });
