@@ -91,22 +91,19 @@ export class Arguments {
 
   /** A whole number of at least `min`. */
   integer(name: string, min: number): number | undefined {
-    return this.#parsed(name, `a whole number of at least ${min}`, (text) => {
+    return this.parsed(name, `a whole number of at least ${min}`, (text) => {
       return /^\d{1,15}$/.test(text) && Number(text) >= min ? Number(text) : undefined;
     });
   }
 
   /** A time in ms since 1970. */
   time(name: string, now: number): number | undefined {
-    return this.#parsed(name, TIME_FORMS, (text) => parseTime(text.trim(), now));
+    return this.parsed(name, TIME_FORMS, (text) => parseTime(text.trim(), now));
   }
 
   /** A duration in ms. */
   duration(name: string): number | undefined {
-    return this.#parsed(name, "a duration such as 500ms, 30s, 5m or 2h", (text) => {
-      const [, amount, unit = ""] = /^(\d{1,9}(?:\.\d+)?)(ms|[smhd])$/.exec(text) ?? [];
-      return Number(amount) * UNIT_MS[unit]! || undefined;
-    });
+    return this.parsed(name, "a duration such as 500ms, 30s, 5m or 2h", parseDuration);
   }
 
   /** Refuses the options among `names` that were given, because they would have no effect. */
@@ -115,13 +112,20 @@ export class Arguments {
     if (given !== undefined) throw new UsageError(`Cannot use --${given} ${why}`);
   }
 
-  #parsed(name: string, rule: string, parse: (text: string) => number | undefined): number | undefined {
+  /** The value of an option. `parse` returns undefined for a text that breaks the `rule`. */
+  parsed<T>(name: string, rule: string, parse: (text: string) => T | undefined): T | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
     const value = parse(text);
     if (value === undefined) throw new UsageError(`--${name} must be ${rule}, but is ${JSON.stringify(text)}`);
     return value;
   }
+}
+
+/** A duration such as `30s` in ms; undefined if the text is none, or zero. */
+export function parseDuration(text: string): number | undefined {
+  const [, amount, unit = ""] = /^(\d{1,9}(?:\.\d+)?)(ms|[smhd])$/.exec(text) ?? [];
+  return Number(amount) * UNIT_MS[unit]! || undefined;
 }
 
 /** Runs a check of the library, and blames the arguments if it fails. */

@@ -41,6 +41,8 @@ export interface CommandContext {
   readonly cleanUp: AsyncDisposableStack;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly stdin: () => AsyncIterable<Uint8Array>;
+  /** Whether the standard input is a terminal, so that a person can answer a question. */
+  readonly isInteractive: boolean;
   /** Opens what `--db` or `--service` names. With `"change"`, a SQLite file is refused before it is opened. */
   connect(purpose?: "change"): Promise<CliTarget>;
   /** Sets what the user must know if the command is interrupted from now on. */

@@ -27,6 +27,9 @@ export const OUTAGE_MS = 60_000;
 /** Ms between two progress reports: on a terminal, where each replaces the last, and in a log. */
 export const PROGRESS_MS = { terminal: 200, log: 5_000 } as const;
 
+/** Ms after which the next run of a schedule counts as overdue. */
+export const OVERDUE_MS = 60_000;
+
 /** Ms that closing a store or a connection may take after an interruption. */
 export const CLOSE_MS = 3_000;
 

@@ -2,9 +2,12 @@
 
 await import("../support/quiet.ts");
 await import("../cluster/cli/commands/backup_test.ts");
+await import("../cluster/cli/commands/queue_changes_test.ts");
 await import("../cluster/cli/commands/queues_test.ts");
+await import("../cluster/cli/commands/repairs_test.ts");
 await import("../cluster/cli/commands/rerun_test.ts");
 await import("../cluster/cli/commands/restore_test.ts");
+await import("../cluster/cli/commands/schedule_changes_test.ts");
 await import("../cluster/cli/process_test.ts");
 await import("../cluster/cli/targets/service_test.ts");
 await import("../cluster/cli/workflow_versions_test.ts");

@@ -19,6 +19,7 @@ await import("../cluster/observer/sampler_test.ts");
 await import("../cluster/observer/shown_text_test.ts");
 await import("../cluster/observer/stored/admin_actions_test.ts");
 await import("../cluster/observer/stored/indexed_actors_test.ts");
+await import("../cluster/observer/stored/queue_actions_test.ts");
 await import("../cluster/observer/stored/repeated_requests_test.ts");
 await import("../cluster/observer/stored_test.ts");
 await import("../cluster/observer/tree_test.ts");

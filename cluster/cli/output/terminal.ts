@@ -64,6 +64,11 @@ export class Terminal {
     this.#writeNote(`${printable(this.#censor(line))}\n`);
   }
 
+  /** Prints a question, and leaves the cursor after it. */
+  prompt(question: string): void {
+    this.#writeNote(`${printable(question)} `);
+  }
+
   /** Reports progress. */
   progress(text: string): void {
     const { columns } = this.#stderr;

@@ -9,6 +9,7 @@ import { shardOf } from "../../../src/durable/store/shard_of.ts";
 import { backendOf } from "../../../src/durable/store/store.ts";
 import { keyOf, kindOf } from "../../../src/durable/store/turn.ts";
 import type { AnyMessage } from "../../../src/message.ts";
+import { adviceFor } from "../../observer/stored/holds.ts";
 import type { CommandContext } from "../command.ts";
 import { nameOf, noWorkflow, UsageError } from "../errors.ts";
 import { StoredReader } from "./stored.ts";
@@ -65,8 +66,11 @@ class InboxWriter implements StoreWriter {
     // Otherwise a mistyped key would cancel whatever is started under it within a day.
     if (status === "none") throw noWorkflow(address);
     if (ENDED.includes(status)) throw refusal("cancel", address, HAS_ENDED);
+    const { error = "" } = status === "held" ? await this.#caller.status(kindFor(address), address.key) : {};
     await this.#caller.cancel(kindFor(address), address.key, reason);
-    return { outcome: "queued" };
+    // The inbox gives no reply, but a cancel is known not to end this kind of hold.
+    const advice = adviceFor(error);
+    return { outcome: "queued", held: advice.needsOtherCode ? { error, ...advice } : undefined };
   }
 
   retry(): never {
@@ -75,10 +79,6 @@ class InboxWriter implements StoreWriter {
 
   rerun(): never {
     throw new UsageError("Only a running service can rerun: use --service with the URL of its observer");
-  }
-
-  changeQueue(change: string): never {
-    throw new UsageError(`Only a running service can ${change} a queue: use --service with the URL of its observer`);
   }
 
   async #typeOf({ kind }: KindAndKey): Promise<string | undefined> {

@@ -337,7 +337,9 @@ export interface QueueRow {
   readonly overrides?: QueueLimits | undefined;
   /** The hosted value of each limit in `overrides`. */
   readonly hosted?: QueueLimits | undefined;
-  /** How many groups are paused, if any are. The count stops at 20, which then means 20 or more. */
+  /** Whether the kind has `queue.group`. Absent unless this node hosts it. */
+  readonly hasGroups?: boolean | undefined;
+  /** How many groups are paused, if any are. */
   readonly pausedGroups?: number | undefined;
   /** Their names come from any field of the inputs, so they are absent without `data`, and with `hide`. */
   readonly groups?: readonly GroupRow[] | undefined;

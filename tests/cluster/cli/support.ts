@@ -26,7 +26,7 @@ export interface Ran {
   readonly err: string;
 }
 
-export interface RunOptions extends Partial<Pick<CliHost, "env" | "signal" | "clock">> {
+export interface RunOptions extends Partial<Pick<CliHost, "env" | "signal" | "clock" | "isInteractive">> {
   readonly stdin?: string | Uint8Array | ReadableStream<Uint8Array>;
   readonly columns?: number;
   readonly onError?: (text: string) => void;

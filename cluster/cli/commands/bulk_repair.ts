@@ -1,0 +1,143 @@
+/**
+ * Repairs all workflows that match a filter: counts them, asks for a confirmation, and reports the progress and the
+ * outcome.
+ * @module
+ */
+
+import { textOf } from "../../../src/base/data/error_text.ts";
+import type { RepairProgress } from "../../observer/stored/documents.ts";
+import { adviceFor } from "../../observer/stored/holds.ts";
+import type { Arguments } from "../arguments.ts";
+import type { CommandContext } from "../command.ts";
+import { nameOf, UsageError } from "../errors.ts";
+import { PAGE_ROWS } from "../limits.ts";
+import { linesOf } from "../lines.ts";
+import { reportProgress } from "../output/progress.ts";
+import { type ActionRequest, controlOf } from "../targets/control.ts";
+import { Refusal } from "../targets/http.ts";
+import type { Filter, StoreReader } from "../targets/target.ts";
+import { filterOf } from "./filter.ts";
+import { PARTIAL } from "./list.ts";
+import { typeOfKind } from "./lookup.ts";
+
+/** A repair of many workflows. */
+export interface BulkRepair {
+  readonly request: ActionRequest;
+  /** Its main danger, which is printed before the confirmation. */
+  readonly warning: string | undefined;
+}
+
+const NOTHING_MATCHES: RepairProgress = { total: 0, changed: 0, unchanged: 0, failed: 0, errors: [], isOver: true };
+
+/** Makes the repair, and throws if it has failed for a workflow, or has left one held. */
+export async function repairAll(repair: BulkRepair, args: Arguments, context: CommandContext): Promise<void> {
+  const { request, warning } = repair;
+  const { action, kind } = request;
+  const { terminal } = context;
+  const given = filterOf(args);
+  const target = await context.connect("change");
+  const { reader } = target;
+  const control = controlOf(target, "repair workflows by a filter");
+  await control.demand(action === "rerun" ? "admin" : "control", `${action} workflows`);
+  if (typeOfKind(await reader.kinds(), kind) === "actor") {
+    throw new UsageError(`Cannot use a filter for ${JSON.stringify(kind)}, which is a kind of actor`);
+  }
+  const { count, isPartial, at = Infinity, untagged, hint } = await reader.count(kind, given);
+  if (isPartial) throw new Error(`Nothing was changed. ${PARTIAL}`);
+  terminal.note(`${count} ${count === 1 ? "workflow matches" : "workflows match"}.${hint ? ` ${hint}` : ""}`);
+  if (untagged) terminal.note(`The filter misses ${untagged} running workflows, which have no tags yet.`);
+  if (count === 0) return await report(NOTHING_MATCHES, request, args, context);
+  // Workflows that start after the count are not among those that the user confirms.
+  const filter = { ...given, until: Math.min(given.until ?? Infinity, at) };
+  if (warning !== undefined) terminal.note(warning);
+  await warnOfOtherCode(reader, request, filter, context);
+  if (!args.has("yes")) await confirm(`${action} ${count === 1 ? "it" : `all ${count}`}`, context);
+  const countMax = args.has("yes") ? Number.MAX_SAFE_INTEGER : count;
+  await report(await follow(control.performOnAll(request, filter, countMax), count, context), request, args, context);
+}
+
+/** Says beforehand if a retry or a cancel cannot help the newest of the workflows. */
+async function warnOfOtherCode(
+  reader: StoreReader,
+  { action, kind, version }: ActionRequest,
+  filter: Filter,
+  { terminal }: CommandContext,
+): Promise<void> {
+  if ((action !== "retry" && action !== "cancel") || version !== undefined) return;
+  if (filter.status?.includes("held") === false) return;
+  const { workflows } = await reader.workflows(kind, { ...filter, status: ["held"] }, {
+    after: undefined,
+    limit: PAGE_ROWS,
+  });
+  const advised = workflows.map(({ error }) => adviceFor(error)).filter(({ needsOtherCode }) => needsOtherCode);
+  for (const [remedy, { length }] of Map.groupBy(advised, ({ remedy }) => remedy)) {
+    terminal.note(`For ${workflows.length === PAGE_ROWS ? "at least " : ""}${length} of them: ${remedy}`);
+  }
+}
+
+async function confirm(what: string, { isInteractive, terminal, stdin, signal }: CommandContext): Promise<void> {
+  if (!isInteractive) throw new UsageError(`Nothing was changed. To ${what}, add --yes`);
+  terminal.prompt(`Do you want to ${what}? [y/N]`);
+  for await (const answer of linesOf(stdin())) {
+    signal.throwIfAborted();
+    if (/^y(es)?$/i.test(answer.trim())) return;
+    break;
+  }
+  throw new Error("Nothing was changed");
+}
+
+/** Shows the progress of a repair, and resolves with its last line. */
+async function follow(
+  lines: AsyncIterable<RepairProgress>,
+  count: number,
+  context: CommandContext,
+): Promise<RepairProgress> {
+  let latest: RepairProgress = { ...NOTHING_MATCHES, total: count };
+  const stopped = () =>
+    `The repair has stopped after at least ${handledOf(latest)} of ${latest.total} workflows (${
+      countsText(latest)
+    }). ` +
+    'Its changes stay: check the others with "cinema list"';
+  using _progress = reportProgress(context, () => `${handledOf(latest)} of ${latest.total}: ${countsText(latest)}`);
+  context.ifInterrupted(stopped());
+  try {
+    for await (latest of lines) {
+      if (latest.isOver) return latest;
+      context.ifInterrupted(stopped());
+    }
+  } catch (cause) {
+    if (!(cause instanceof Refusal)) throw new Error(`${textOf(cause)}. ${stopped()}`, { cause });
+    // The observer's remedy names a field of its request, which the command line sets itself.
+    throw new Error(cause.message.replace(/: confirm with "count": \d+$/, ": repeat the command"), { cause });
+  }
+  throw new Error(`The service has closed the connection. ${stopped()}`);
+}
+
+async function report(
+  outcome: RepairProgress,
+  { action, kind }: ActionRequest,
+  args: Arguments,
+  { terminal }: CommandContext,
+): Promise<void> {
+  const { total, changed, unchanged, failed, errors, held = 0, holds = [], untagged } = outcome;
+  if (args.has("json")) {
+    await terminal.printJson([{ kind, action, total, changed, unchanged, failed, held, untagged, errors, holds }]);
+  } else {
+    await terminal.print([countsText(outcome)]);
+    for (const { key, error } of errors) terminal.note(`${nameOf(kind, key)} has failed: ${error}`);
+    for (const { key, error, remedy } of holds) {
+      terminal.note(`${nameOf(kind, key)} is held: ${error}`);
+      terminal.note(`  ${remedy}`);
+    }
+  }
+  if (failed > 0) throw new Error(`The ${action} has failed for ${failed} of ${total} workflows`);
+  if (held > 0) throw new Error(`After the ${action}, ${held} of ${total} workflows are held`);
+}
+
+function handledOf({ changed, unchanged, failed }: RepairProgress): number {
+  return changed + unchanged + failed;
+}
+
+function countsText({ changed, unchanged, failed, held }: RepairProgress): string {
+  return `${changed} changed${held ? ` (${held} of them held)` : ""}, ${unchanged} unchanged, ${failed} failed`;
+}
