@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertInstanceOf, assertRejects, assertStringIncludes } from "@std/assert";
 import { deadline } from "@std/async";
 import { Actor, ActorSystem, AskTimeoutError, MailboxFullError, type Message, type SendResult } from "../../../mod.ts";
-import { reconnectDelayMs } from "../../../remote/client/client.ts";
+import { reconnectDelayMs } from "../../../remote/client/reconnect_backoff.ts";
 import {
   BindError,
   type ClientEvent,
