@@ -260,3 +260,19 @@ Deno.test("an ask that has timed out counts as in flight until it is acknowledge
   stage.lose();
   assertEquals(window.hasTimedOutAsk, false);
 });
+
+Deno.test({
+  name: "ClientSession keeps the slot of a timed-out ask until its answer, unless the server is Cinema-rs",
+  permissions,
+  fn() {
+    function limitsOf(stage: ClientStage) {
+      const correlationId = stage.ask("late");
+      stage.session.abandon(correlationId, false, true);
+      const afterTimeout = stage.session.reachedAskLimit;
+      stage.receive({ isResponse: true, correlationId, payload: text("x") });
+      return { afterTimeout, afterAnswer: stage.session.reachedAskLimit };
+    }
+    assertEquals(limitsOf(new ClientStage({ asksMax: 1 })), { afterTimeout: 1, afterAnswer: undefined });
+    assertEquals(limitsOf(new ClientStage({ asksMax: 1 }, true)), { afterTimeout: undefined, afterAnswer: undefined });
+  },
+});

@@ -307,3 +307,14 @@ Deno.test({
     assertEquals(other.free, 0.5);
   },
 });
+
+Deno.test({
+  name: "ServerSession lets the asks of a service use twice asksMax, and no more",
+  permissions,
+  fn() {
+    const stage = new ServerStage({ asksMax: 2, isService: (target) => target === "service" });
+    stage.receive(ask(1), ask(2), ask(3), ...[4, 5, 6, 7].map((id) => ask(id, "service")));
+    const refused = stage.flush().filter(({ fault }) => fault?.code === "busy");
+    assertEquals(refused.map(({ correlationId }) => correlationId), [3, 6, 7]);
+  },
+});
