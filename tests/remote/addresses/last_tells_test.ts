@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { type AddrOf, ask, type ContextOf, MailboxClosedError, MethodActor } from "../../../mod.ts";
-import { NoActorError } from "../../../cluster/mod.ts";
+import { type ClusterClient, NoActorError } from "../../../cluster/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { protocol } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
@@ -28,7 +28,19 @@ class Boss extends MethodActor {
   }
 }
 
+const Bosses = protocol(Boss, ["result"]);
+
 class Job extends MethodActor {
+  constructor(readonly cluster: ClusterClient) {
+    super();
+  }
+
+  report({ name }: { name: string }, ctx: ContextOf<Job>): void {
+    const boss = this.cluster.remoteAddr(name, Bosses);
+    for (const text of ["one", "two", "three"]) boss.doSend({ type: "result", text });
+    ctx.stop();
+  }
+
   run({ boss, sizes }: { boss: AddrOf<Boss>; sizes: number[] }, ctx: ContextOf<Job>): void {
     for (const size of sizes) boss.doSend({ type: "result", text: "x".repeat(size) });
     ctx.stop();
@@ -38,8 +50,12 @@ class Job extends MethodActor {
 class Agency extends MethodActor {
   #last!: AddrOf<Job>;
 
+  constructor(readonly cluster: ClusterClient) {
+    super();
+  }
+
   hire(_: object, ctx: ContextOf<Agency>): AddrOf<Job> {
-    this.#last = ctx.spawnChild(() => new Job());
+    this.#last = ctx.spawnChild(() => new Job(this.cluster));
     return this.#last;
   }
 
@@ -57,9 +73,9 @@ async function open(seed = 1) {
   const sim = new Simulation({ seed, delayMs: [0.2, seed % 2 === 1 ? 20 : 1] });
   const a = await startNode(sim, "a", ({ node }) => node.expose(Boss, ["result"]));
   const startOwner = () =>
-    startNode(sim, "b", ({ node, system }) => {
-      node.expose(Job, ["run"]);
-      node.register("agency", system.spawn(() => new Agency()), Hiring);
+    startNode(sim, "b", ({ node, system, client }) => {
+      node.expose(Job, ["run", "report"]);
+      node.register("agency", system.spawn(() => new Agency(client)), Hiring);
     });
   const b = await startOwner();
   await sim.run(a.node.waitForActor("agency"));
@@ -84,6 +100,31 @@ test("closed and terminated follow the last tells, also those on the connection 
     await sim.advance(5_000);
     assertEquals({ atClose: await atClose, notices: state.notices }, { atClose: 202, notices: [202] });
   }
+});
+
+test("terminated follows the last tells to a name that the actor's node has yet to fetch", async () => {
+  const { sim, a, hire } = await open();
+  const notices: number[] = [];
+  for (let round = 0; round < 20; round++) {
+    const { state, job, boss } = await hire();
+    a.node.register(`boss ${round}`, boss, Bosses);
+    job.doSend({ type: "report", name: `boss ${round}` });
+    await sim.until(() => state.notices.length > 0);
+    notices.push(...state.notices);
+  }
+  assertEquals(notices, Array(20).fill(3));
+});
+
+test("tells to a missing name do not delay terminated beyond the fetch of the new names", async () => {
+  using _log = recordLog();
+  const { sim, a, b, hire } = await open();
+  for (let round = 0; round < 5; round++) {
+    const { state, job, boss } = await hire();
+    a.node.register(`boss ${round}`, boss, Bosses);
+    job.doSend({ type: "report", name: "nobody" });
+    await sim.until(() => state.notices.length > 0, 400);
+  }
+  await sim.run(b.node.leave());
 });
 
 test("a full mailbox delays the terminated of its own actor, and nothing else", async () => {
