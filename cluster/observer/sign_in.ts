@@ -3,6 +3,7 @@
  * @module
  */
 
+import { runtimeCrypto } from "../../src/spi.ts";
 import { answer } from "./responses.ts";
 
 const STYLE = `
@@ -60,6 +61,6 @@ async function page(
 
 /** How a content security policy allows exactly this text. */
 async function sourceOf(text: string): Promise<string> {
-  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text)));
+  const hash = new Uint8Array(await runtimeCrypto().subtle.digest("SHA-256", new TextEncoder().encode(text)));
   return `'sha256-${btoa(String.fromCharCode(...hash))}'`;
 }
