@@ -3,10 +3,12 @@
 await import("../support/quiet.ts");
 await import("../src/web/browser/heartbeat_test.ts");
 await import("../src/web/browser/page_events_test.ts");
+await import("../src/web/browser/presence_test.ts");
 await import("../src/web/browser/store_test.ts");
 await import("../src/web/browser/streams_test.ts");
 await import("../src/web/check_latency_test.ts");
 await import("../src/web/client_test.ts");
+await import("../src/web/closing_test.ts");
 await import("../src/web/framed_value_test.ts");
 await import("../src/web/gateway_test.ts");
 await import("../src/web/guarantees_test.ts");

@@ -11,11 +11,12 @@ import { needs } from "../../../support/permissions.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { runInFile, sqlOf } from "../sqlite_file.ts";
 import { hostPreviews } from "./fixtures/previews.ts";
+import { hostUploads, projectSizes } from "./fixtures/uploads.ts";
 
 needs("net", "read", "write");
 
-async function openCrashed(folder: string): Promise<SqliteStore> {
-  runInFile(`${folder}/store.db`, await Deno.readTextFile(new URL("fixtures/crashed.sql", import.meta.url)));
+async function openCrashed(folder: string, fixture = "crashed.sql"): Promise<SqliteStore> {
+  runInFile(`${folder}/store.db`, await Deno.readTextFile(new URL(`fixtures/${fixture}`, import.meta.url)));
   return await SqliteStore.open(`${folder}/store.db`);
 }
 
@@ -91,4 +92,25 @@ Deno.test("erasing a former suspect leaves no trace of its key in the store", ()
       assertEquals((await store.compact({ onlyDeleted: true })).isErased, true);
     }
     assertFalse(sqlOf(`${folder}/store.db`).includes("ada.pdf"));
+  }));
+
+Deno.test("the stored notes of a projection and an index build postpone both, and are not exported", () =>
+  inFolder(async (folder) => {
+    await using store = await openCrashed(folder, "crashed_work.sql");
+    assertFalse((await new Response(store.export()).text()).includes("cinema.shard"));
+    using log = recordLog();
+    const clock = new ManualClock(7_000);
+    await using system = new ActorSystem({ clock });
+    await using entities = await Entities.open(system, { store });
+    const projected: number[] = [];
+    hostUploads(entities, () => {});
+    projectSizes(entities, (sizes) => projected.push(...sizes));
+    await clock.advance(1_000);
+    const suspects = log.records.map(({ subject }) => subject).sort();
+    assertEquals({ projected, suspects }, {
+      projected: [],
+      suspects: ['index build of "upload"', 'projection "sizes"'],
+    });
+    await clock.advance(3_000);
+    assertEquals(projected, [7]);
   }));
