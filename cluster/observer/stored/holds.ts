@@ -24,7 +24,8 @@ const LAST_RESORT = "To end the workflow without its undos, terminate it.";
 export function adviceFor(error = ""): HoldAdvice {
   if (MISMATCH.test(error)) {
     const remedy = "The deployed code does not match the workflow's history, so a retry cannot help, and a cancel " +
-      `may undo nothing. Deploy the code that the workflow started with. ${LAST_RESORT}`;
+      "may undo nothing. Deploy the code that the workflow started with. If you cannot, terminate the workflow, " +
+      "which undoes nothing; a fork can then repeat its steps with the deployed code.";
     return { needsOtherCode: true, remedy };
   }
   if (MISSING_VERSION.test(error)) {

@@ -87,7 +87,7 @@ Deno.test("retry says that faulty code or a rejected undo holds a workflow again
   await startOrders(shop, "hold", "held", ["1"]);
   assertMatch(await ok(cinema("retry order 1")), /held again: .*A bug \\u001b.*\nFix the workflow's code/);
   await ok(cinema("pause order 1"));
-  assertMatch(await ok(cinema("retry order 1")), /^Retried "order\/1"/);
+  assertMatch(await ok(cinema("retry order 1")), /held again: .*\nThe workflow is paused, so resume it first/);
 
   const parcels = hostParcels(shop);
   await parcels.start("1");
