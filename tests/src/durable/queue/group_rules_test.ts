@@ -1,0 +1,268 @@
+// The option `group` of `limitQueue`, `pauseQueue`, `resumeQueue` and `queue`.
+
+import { assertEquals, assertGreater, assertLess, assertRejects } from "@std/assert";
+import { ROWS_PER_READ_MAX } from "../../../../src/durable/collection/limits.ts";
+import { type Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { QUEUE_LOOK_AHEAD, QUEUE_SWEEP_ROWS } from "../../../../src/durable/queue/limits.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
+import { longTest } from "../../../support/long.ts";
+import { test } from "../../../support/pure.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+import { at, type Code, delay, Jobs } from "../workflow/jobs.ts";
+import { HOUR, sample } from "../workflow/stories.ts";
+import { awaitEnds, fill, keysUpTo, play } from "./distant.ts";
+import { Meter, MINUTE, SECOND, startJobs } from "./meter.ts";
+
+const groupsOf = async (entities: Entities, group?: string | number) =>
+  (await entities.queue(Jobs, group === undefined ? {} : { group })).groups;
+
+test("a group's override outranks the queue's, which outranks the hosted option", () => {
+  const meter = new Meter();
+  return meter.live({ groupLimit: 1 }, async (entities, clock) => {
+    await entities.limitQueue(Jobs, { groupLimit: 4 }, { group: "paid" });
+    await entities.limitQueue(Jobs, { groupLimit: 1 }, { group: "noisy" });
+    await startJobs(entities, { paid: 8, free: 4, noisy: 3 });
+    await entities.limitQueue(Jobs, { groupLimit: 2 });
+    await clock.advance(4 * SECOND);
+    assertEquals(["paid", "free", "noisy"].map((tenant) => meter.peak(tenant)), [4, 2, 1]);
+    const overrides = { groupLimit: 4 };
+    assertEquals(await groupsOf(entities, "paid"), [{ name: "paid", running: 0, waiting: 0, overrides }]);
+  });
+});
+
+test("a group's own rate keeps what it has used when its count changes, and not when it is removed", () => {
+  const meter = new Meter(new AuditedStore());
+  return meter.live({ groupRate: { count: 2, per: SECOND } }, async (entities, clock) => {
+    const allow = (count: number) => entities.limitQueue(Jobs, { groupRate: { count, per: HOUR } }, { group: "trial" });
+    await allow(3);
+    await startJobs(entities, { trial: 8, other: 4 });
+    await clock.advance(MINUTE);
+    assertEquals({ trial: meter.count("trial"), other: meter.count("other") }, { trial: 3, other: 4 });
+    await allow(4);
+    await clock.advance(MINUTE);
+    assertEquals(meter.count("trial"), 4);
+    meter.reset();
+    await entities.limitQueue(Jobs, { groupRate: null }, { group: "trial" });
+    await clock.advance(3 * SECOND);
+    assertEquals({ count: meter.count(), rate: meter.mostIn(SECOND) }, { count: 4, rate: 2 });
+  });
+});
+
+test("one group can have a rate in a queue without groupRate", () => {
+  const meter = new Meter();
+  return meter.live({}, async (entities, clock) => {
+    await entities.limitQueue(Jobs, { groupRate: { count: 2, per: MINUTE } }, { group: "slow" });
+    await startJobs(entities, { slow: 5, fast: 5 });
+    await clock.advance(1.5 * MINUTE);
+    assertEquals({ slow: meter.count("slow"), fast: meter.count("fast") }, { slow: 4, fast: 5 });
+  });
+});
+
+test("the pause of a group and the pause of its queue are independent", () => {
+  const meter = new Meter();
+  return meter.live({}, async (entities, clock) => {
+    await entities.pauseQueue(Jobs, { group: "debtor" });
+    assertEquals(await entities.resumeQueue(Jobs), false);
+    await entities.pauseQueue(Jobs);
+    await startJobs(entities, { debtor: 1, other: 1 });
+    assertEquals(await entities.resumeQueue(Jobs, { group: "other" }), false);
+    await clock.advance(MINUTE);
+    assertEquals(meter.count(), 0);
+    await entities.resumeQueue(Jobs);
+    await clock.advance(MINUTE);
+    assertEquals({ debtor: meter.count("debtor"), other: meter.count("other") }, { debtor: 0, other: 1 });
+    assertEquals(await groupsOf(entities), [{ name: "debtor", running: 0, waiting: 1, isPaused: true }]);
+  });
+});
+
+test("with a concurrency, a group's timed pause holds its retries and children until the later end", async () => {
+  using _quiet = recordLog();
+  const meter = new Meter(new AuditedStore());
+  const code: Code = async (tenant, { call, key, step }) => {
+    if (key.startsWith("parent") && !key.includes(".")) {
+      for (const n of keysUpTo(4)) await call(Jobs, `${key}.${n}`, tenant);
+    }
+    await step("work", async () => {
+      await meter.work(tenant);
+      if (key === "failing" && meter.world.clock.now() < HOUR) throw new Error("429");
+    });
+  };
+  await meter.live({ concurrency: 5 }, async (entities, clock) => {
+    for (const key of ["failing", "parent"]) await at(entities, key).start("7");
+    await clock.advance(1.5 * SECOND);
+    const pause = (until: number) => entities.pauseQueue(Jobs, { group: 7, until });
+    const replies = [await pause(1), await pause(HOUR), await pause(2 * HOUR), await pause(HOUR)];
+    assertEquals(replies, [false, true, false, false]);
+    meter.reset();
+    await clock.advance(MINUTE);
+    await at(entities, "parent of 8").start("8");
+    await clock.advance(MINUTE);
+    assertEquals({ paused: meter.count("7"), other: meter.count("8") }, { paused: 0, other: 5 });
+    assertEquals((await groupsOf(entities, 7))[0]!.pausedUntil, 2 * HOUR);
+  }, code);
+  await meter.live({ concurrency: 5 }, async (entities, clock) => {
+    await clock.advance(2 * HOUR - 1 - clock.now());
+    assertEquals(meter.count("7"), 0);
+    await clock.advance(MINUTE);
+    assertEquals(await entities.count(Jobs, { status: "done" }), 11);
+    assertEquals(await groupsOf(entities), []);
+  }, code);
+});
+
+test("without a concurrency, the children of a paused group's running job continue", () => {
+  const meter = new Meter();
+  const code: Code = async (tenant, { call, key, step }) => {
+    await step("work", () => meter.work(tenant));
+    if (key === "parent") await call(Jobs, "child", tenant);
+  };
+  return meter.live({ limit: 1 }, async (entities, clock) => {
+    await at(entities, "parent").start("a");
+    await clock.advance(SECOND / 2);
+    await entities.pauseQueue(Jobs, { group: "a" });
+    await clock.advance(MINUTE);
+    assertEquals((await at(entities, "parent").status()).kind, "done");
+  }, code);
+});
+
+test("a group's timed pause and its override survive a kill at any commit", async () => {
+  const code: Code = () => Promise.resolve(Math.round(Date.now() / HOUR));
+  await killEverywhere({
+    async run(entities) {
+      entities.host(Jobs, code, { queue: { concurrency: 2, group: String } });
+      await entities.limitQueue(Jobs, { groupRate: { count: 1, per: HOUR } }, { group: "a" });
+      await entities.pauseQueue(Jobs, { group: "a", until: new Date(2 * HOUR) });
+      for (const key of ["first", "second"]) await at(entities, key).start("a");
+      assertEquals([await at(entities, "first").result(), await at(entities, "second").result()], [2, 3]);
+    },
+  }, sample());
+});
+
+test("pre-admitted jobs obey the pause of their group, and a lowered concurrency", async () => {
+  for (const change of ["pause", "limit"]) {
+    const meter = new Meter();
+    await play(async ({ entities, clock }) => {
+      const group = (key: unknown) => Number(key) % 2 === 0 ? "even" : "odd";
+      const code: Code = (key, { step }) => step("work", () => meter.work(group(key), 20));
+      entities.host(Jobs, code, { queue: { concurrency: 4, group } });
+      await fill(entities, keysUpTo(80));
+      await entities.resumeQueue(Jobs);
+      while (meter.count() < 30) await delay(clock, 5);
+      if (change === "pause") await entities.pauseQueue(Jobs, { group: "odd" });
+      else await entities.limitQueue(Jobs, { concurrency: 2 });
+      await delay(clock, 15);
+      meter.reset();
+      await delay(clock, 300);
+      assertGreater(meter.count("even"), 0);
+      if (change === "pause") assertEquals(meter.count("odd"), 0);
+      else assertEquals(meter.peak(), 2);
+      await entities.resumeQueue(Jobs, { group: "odd" });
+      await awaitEnds(entities, keysUpTo(80));
+    }, meter.world);
+  }
+});
+
+test("oldestMs leaves paused groups out, even behind a long paused backlog", () =>
+  new Meter().live({}, async (entities, clock) => {
+    await entities.pauseQueue(Jobs, { group: "debtor" });
+    await entities.pauseQueue(Jobs);
+    await startJobs(entities, { debtor: QUEUE_LOOK_AHEAD + 1 });
+    await clock.advance(HOUR);
+    assertEquals((await entities.queue(Jobs)).oldestMs, 0);
+    await startJobs(entities, { other: 1 });
+    await clock.advance(MINUTE);
+    const { oldestMs, waiting } = await entities.queue(Jobs);
+    assertEquals({ oldestMs, waiting }, { oldestMs: MINUTE, waiting: QUEUE_LOOK_AHEAD + 2 });
+  }));
+
+test("queue() lists paused groups first, and releasing what it lists finds all groups, also shortened ones", () =>
+  new Meter().live({}, async (entities) => {
+    for (const group of keysUpTo(25)) await entities.limitQueue(Jobs, { groupLimit: 2 }, { group });
+    await entities.pauseQueue(Jobs, { group: "z".repeat(200) });
+    assertEquals((await groupsOf(entities))[0]!.isPaused, true);
+    const counts: number[] = [];
+    for (let listed = await groupsOf(entities); listed.length > 0; listed = await groupsOf(entities)) {
+      counts.push(listed.length);
+      for (const { name: group } of listed) {
+        await entities.resumeQueue(Jobs, { group });
+        await entities.limitQueue(Jobs, { groupLimit: null }, { group });
+      }
+    }
+    assertEquals(counts, [20, 6]);
+  }));
+
+test("a group that is not a name is rejected, and never stands for the whole queue", () =>
+  new Meter().live({}, async (entities) => {
+    for (const group of [undefined, null, NaN, { id: 1 }] as never[]) {
+      await assertRejects(() => entities.pauseQueue(Jobs, { group }), TypeError, "pass a string or a number");
+      assertEquals(await entities.pauseQueue(Jobs), true);
+      await assertRejects(() => entities.resumeQueue(Jobs, { group }), TypeError, "pass a string or a number");
+      assertEquals(await entities.resumeQueue(Jobs), true);
+    }
+  }));
+
+test("a kind without queue.group rejects a group, except to release it", () =>
+  new Meter().live({}, async (entities) => {
+    const Ungrouped = workflow("ungrouped", () => Promise.resolve());
+    entities.host(Ungrouped, { queue: {} });
+    const calls = [
+      () => entities.queue(Ungrouped, { group: "a" }),
+      () => entities.pauseQueue(Ungrouped, { group: "a" }),
+      () => entities.limitQueue(Ungrouped, { groupLimit: 1 }, { group: "a" }),
+      () => entities.limitQueue(Ungrouped, { groupRate: { count: 1, per: 9 } }),
+    ];
+    for (const call of calls) await assertRejects(call, TypeError, "host the kind with queue.group");
+    assertEquals(await entities.resumeQueue(Ungrouped, { group: "a" }), false);
+    assertEquals(await entities.limitQueue(Ungrouped, { groupLimit: null }, { group: "a" }), false);
+  }));
+
+/** Gives each of `count` groups an override and a waiting job, and changes the queue's `groupLimit` after a restart. */
+async function assertSweepLoadsInBulk(count: number): Promise<void> {
+  const world = { store: new MemoryStore({ forgets: false }), clock: new ManualClock() };
+  const host = (entities: Entities) => entities.host(Jobs, () => Promise.resolve(), { queue: { group: String } });
+  const keys = keysUpTo(count);
+  await play(async ({ entities, clock }) => {
+    host(entities);
+    await entities.pauseQueue(Jobs);
+    await Promise.all(keys.map((group) => entities.limitQueue(Jobs, { groupLimit: 2 }, { group })));
+    await Promise.all(keys.map((key) => at(entities, key).start(key)));
+    while ((await entities.queue(Jobs)).waiting < count) await delay(clock, 10);
+  }, world);
+  await play(async ({ entities, clock, loads }) => {
+    host(entities);
+    await entities.limitQueue(Jobs, { groupLimit: 1 });
+    await delay(clock, 10 * SECOND);
+    assertLess(loads.size, 10 * Math.ceil(count / QUEUE_SWEEP_ROWS));
+    await entities.resumeQueue(Jobs);
+    await awaitEnds(entities, keys);
+  }, world);
+}
+
+test("a change of the queue's groupLimit loads the rules of its groups in a few round trips", () =>
+  assertSweepLoadsInBulk(60));
+
+longTest(
+  "a change of the queue's groupLimit sweeps thousands of groups with rules in batches",
+  () => assertSweepLoadsInBulk(5 * QUEUE_SWEEP_ROWS),
+);
+
+longTest("resuming a group releases more children than one turn can read", async () => {
+  const meter = new Meter();
+  const count = ROWS_PER_READ_MAX + 1;
+  const code: Code = async (tenant, { call, key, sleep }) => {
+    if (key.endsWith("child")) return;
+    await sleep(HOUR);
+    await call(Jobs, `${key} child`, tenant);
+  };
+  await meter.live({ concurrency: 100 }, async (entities, clock) => {
+    await startJobs(entities, { a: count });
+    await clock.advance(MINUTE);
+    await entities.pauseQueue(Jobs, { group: "a" });
+    await clock.advance(2 * HOUR);
+    const { waiting } = await entities.queue(Jobs);
+    assertEquals({ waiting, done: await entities.count(Jobs, { status: "done" }) }, { waiting: count, done: 0 });
+    await entities.resumeQueue(Jobs, { group: "a" });
+    await clock.advance(HOUR);
+    assertEquals(await entities.count(Jobs, { status: "done" }), 2 * count);
+  }, code);
+});
