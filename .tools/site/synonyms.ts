@@ -262,6 +262,7 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "limit-each-tenant": "concurrency key, fairness, partitioned queue, job groups, multi-tenancy",
     "a-mutex": "distributed lock, sequential jobs",
     "pause-a-queue": "resume queue",
+    "change-a-limit-without-a-deployment": "scale queue, dynamic concurrency, setGlobalConcurrency",
     "monitor-a-queue": "queue length, queue size, queue depth, queue latency, job counts",
   },
   "workflows/races_and_clean_up": {
