@@ -14,6 +14,7 @@ await import("../src/durable/workflow/client/pause_test.ts");
 await import("../src/durable/workflow/client/result_test.ts");
 await import("../src/durable/workflow/client/skip_test.ts");
 await import("../src/durable/workflow/client/start_test.ts");
+await import("../src/durable/workflow/client/wake_test.ts");
 await import("../src/durable/workflow/code/again_test.ts");
 await import("../src/durable/workflow/code/bare_races_test.ts");
 await import("../src/durable/workflow/code/branches_test.ts");

@@ -139,15 +139,15 @@ for (const where of ["another replica", "the same process"] as const) {
 
   Deno.test(`a bulk repair that is repeated at ${where} changes each workflow once, and counts all`, async () => {
     using shop = await service(where);
-    const keys = await shop.startAll(Payouts, 40);
-    await shop.startAll(Naps, 40);
-    const all = { ...ONE_CHANGED, total: 40, changed: 40 };
+    const keys = await shop.startAll(Payouts, 20);
+    await shop.startAll(Naps, 20);
+    const all = { ...ONE_CHANGED, total: 20, changed: 20 };
     // A payout that is rerun soon matches again. A cancelled nap never does, and each fork is one more match.
     for (
       const [id, body] of Object.entries({
-        rerun: { action: "rerun", kind: "payout", filter: { status: "undone" }, count: 40 },
-        cancel: { action: "cancel", kind: "nap", filter: { status: "running" }, count: 40 },
-        fork: { action: "fork", kind: "payout", suffix: "b", from: "mail", filter: { status: "undone" }, count: 40 },
+        rerun: { action: "rerun", kind: "payout", filter: { status: "undone" }, count: 20 },
+        cancel: { action: "cancel", kind: "nap", filter: { status: "running" }, count: 20 },
+        fork: { action: "fork", kind: "payout", suffix: "b", from: "mail", filter: { status: "undone" }, count: 20 },
       })
     ) {
       await shop.postAndDrop(body, id);

@@ -10,6 +10,7 @@ import { ManualClock } from "../../../../../src/testing/mod.ts";
 /** Notes where it is delivered to, and ends as the test says. */
 class Note implements Outgoing<string> {
   isOver = false;
+  isBehind = () => false;
   readonly #name: string;
   readonly #log: string[];
   #end: PromiseWithResolvers<DeliveryResult> = Promise.withResolvers();
@@ -19,7 +20,8 @@ class Note implements Outgoing<string> {
     this.#log = log;
   }
 
-  deliver(to: string): Promise<DeliveryResult> {
+  deliver(to: string, _bounces: unknown, isBehind: () => boolean): Promise<DeliveryResult> {
+    this.isBehind = isBehind;
     this.#log.push(`${this.#name} to ${to}`);
     this.#end = Promise.withResolvers();
     return this.#end.promise;
@@ -132,4 +134,39 @@ Deno.test("ShardBuffer discards messages that their senders have abandoned", () 
   buffer.send(two!);
   buffer.close();
   assertEquals(log.at(-1), "2 closed");
+});
+
+/** Sends the first note to a, which hangs, and the next two to the shard's new owner b. */
+async function afterStalledMove(confirm: () => Promise<boolean>) {
+  const location = { at: "a" };
+  const parts = bufferTo(location, confirm);
+  const { clock, buffer, notes } = parts;
+  buffer.send(notes[0]!);
+  await clock.settle();
+  location.at = "b";
+  buffer.send(notes[1]!);
+  buffer.send(notes[2]!);
+  await clock.advance(IN_FLIGHT_WAIT_MS + 500);
+  assertEquals(parts.log.splice(0), ["1 to a", "2 to b", "3 to b"]);
+  return parts;
+}
+
+Deno.test("a message that bounces from the old owner does not wait for long requests at the new one", async () => {
+  const { clock, buffer, log, notes: [one, , , four] } = await afterStalledMove(() => Promise.resolve(true));
+  one!.end("again");
+  await clock.settle();
+  buffer.send(four!);
+  assertEquals(log, ["1 to b", "4 to b"]);
+});
+
+Deno.test("a bounce from the new owner holds back later messages there, also behind one from the old owner", async () => {
+  let confirmation = Promise.resolve(true);
+  const { clock, notes: [one, two, three] } = await afterStalledMove(() => confirmation);
+  confirmation = new Promise(() => {});
+  one!.end("again");
+  await clock.settle();
+  assertEquals(three!.isBehind(), false);
+  two!.end("again");
+  await clock.settle();
+  assertEquals(three!.isBehind(), true);
 });

@@ -3,7 +3,7 @@ import { Rejection } from "../../../../../mod.ts";
 import { checkHistories, ManualClock } from "../../../../../src/testing/mod.ts";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { test } from "../../../../support/pure.ts";
-import { type Code, hang, Jobs, live, newWorld } from "../jobs.ts";
+import { at, type Code, hang, Jobs, live, liveAndDie, newWorld, repairsOf } from "../jobs.ts";
 import { FaultyStore } from "../../faulty_store.ts";
 
 const fail = (text: string): never => {
@@ -170,4 +170,44 @@ test("skip() supplies the result of a step that keeps failing", async () => {
     assertEquals([await job.skip("charge"), await job.skip("ship", "by hand")], [false, true]);
     assertEquals(await job.result(), "by hand");
   });
+});
+
+test("skip() returns true if the step ends a run, and a pending run of the key then begins", async () => {
+  await live((n, { step }) => step("push", () => fail(`No ${n}`)), async (job, clock, entities) => {
+    const repairs = repairsOf(entities);
+    await job.start(1);
+    await clock.advance(1);
+    await job.start(2);
+    assertEquals(await job.skip("push"), true);
+    await clock.advance(1);
+    assertEquals({ repairs, input: (await job.history())!.input }, { repairs: ["skip a push"], input: 2 });
+  }, { options: { strict: true, rerun: "wait" } });
+});
+
+test("skip() that races with terminate() returns true exactly if the history has the skip", async () => {
+  const code: Code = (_, { sleep, step }) => step("push", () => fail("Down")).then(() => sleep(60_000));
+  await live(code, async (_, clock, entities) => {
+    for (let microtasks = 0; microtasks < 40; microtasks += 2) {
+      const job = at(entities, `${microtasks}`);
+      await job.start(1);
+      await clock.advance(1);
+      const skipping = job.skip("push").catch(() => false);
+      for (let n = 0; n < microtasks; n++) await undefined;
+      await job.terminate();
+      assertEquals(await skipping, (await job.history())!.entries[0]!.status === "skipped", `${microtasks}`);
+    }
+  }, { options: { strict: true } });
+});
+
+test("skip() finds a hanging step before the next process has resumed the workflow", async () => {
+  const world = newWorld();
+  const code: Code = (_, { step }) => step("ship", hang);
+  await liveAndDie(code, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(1);
+  }, world);
+  await live(code, async (job) => {
+    assertEquals(await job.skip("ship", "by hand"), true);
+    assertEquals(await job.result(), "by hand");
+  }, world);
 });

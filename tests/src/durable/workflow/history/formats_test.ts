@@ -13,6 +13,7 @@ import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
 import { assertForksContinue } from "../fixtures/forks.ts";
 import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
+import { assertReceiptsAreRead } from "../fixtures/receipts.ts";
 import { assertRerunsContinue } from "../fixtures/reruns.ts";
 import { assertStrictContinues } from "../fixtures/strict_continued.ts";
 import { hang, live } from "../jobs.ts";
@@ -34,6 +35,12 @@ Deno.test("the cancellations of a durable actor in a stored fixture apply to the
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertActorCancelsApply(store);
+  }));
+
+Deno.test("the receipts of repairs in a stored fixture are read, and a woken workflow continues", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertReceiptsAreRead(store);
   }));
 
 Deno.test("reruns and delayed starts in a stored fixture resume", () =>
