@@ -4,6 +4,7 @@ import { local } from "./local/checker.ts";
 import { members } from "./members/checker.ts";
 import { messages } from "./messages/checker.ts";
 import { pages } from "./pages/checker.ts";
+import { queues } from "./queues/checker.ts";
 import { resends } from "./resends/checker.ts";
 import type { Checker } from "./runner/checker.ts";
 import { workflows } from "./workflows/checker.ts";
@@ -17,5 +18,6 @@ export const CHECKERS: readonly Checker[] = [
   members,
   durableActors,
   workflows,
+  queues,
   pages,
 ];

@@ -302,6 +302,20 @@ const WORKFLOWS: Row[] = [
     says: "is either received, or reported",
     laws: ["workflows: an accepted message is received or reported", "workflows: a rejected message is not received"],
   },
+  {
+    says: "admits no job beyond the limits in force",
+    laws: [
+      "queues: the limits in force hold",
+      "queues: the rates in force hold",
+      "queues: a change is stored",
+      "queues: a released queue drains",
+      "queues: nothing is held",
+    ],
+  },
+  {
+    says: "admits no job of a paused group",
+    laws: ["queues: a pause holds", "queues: a paused group delays no other"],
+  },
 ];
 
 const PAGES: Row[] = [

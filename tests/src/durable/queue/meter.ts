@@ -13,14 +13,14 @@ export class Meter {
   #begun: { tenant: unknown; at: number; together: unknown[] }[] = [];
   readonly #working: unknown[] = [];
 
-  constructor(store = new MemoryStore({ forgets: false })) {
+  constructor(store: MemoryStore = new MemoryStore({ forgets: false })) {
     this.world = { store, clock: new ManualClock() };
   }
 
   /** A job of one step that takes a second. */
   readonly code: Code = (tenant, { step }) => step("work", () => this.work(tenant));
 
-  async work(tenant: unknown, ms = SECOND): Promise<void> {
+  async work(tenant: unknown, ms: number = SECOND): Promise<void> {
     this.#working.push(tenant);
     this.#begun.push({ tenant, at: this.world.clock.now(), together: [...this.#working] });
     await delay(this.world.clock, ms);
@@ -28,13 +28,13 @@ export class Meter {
   }
 
   /** Runs one process, whose queue has a group for each tenant. */
-  live(
+  async live(
     queue: QueueOptions<unknown>,
     act: (entities: Entities, clock: ManualClock) => Promise<unknown>,
-    code = this.code,
-  ): Promise<unknown> {
+    code: Code = this.code,
+  ): Promise<void> {
     const options = { queue: { group: String, ...queue } };
-    return live(code, (_, clock, entities) => act(entities, clock), { ...this.world, options });
+    await live(code, (_, clock, entities) => act(entities, clock), { ...this.world, options });
   }
 
   /** How often work has begun. */
