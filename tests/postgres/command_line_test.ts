@@ -1,7 +1,7 @@
 // The command line with `--db` and a PostgreSQL URL.
 
 import { assertEquals, assertMatch } from "@std/assert";
-import { Entities, PostgresStore, SqliteStore } from "@cinema/cinema/durable";
+import { Entities, PostgresStore, SqliteStore, workflow } from "@cinema/cinema/durable";
 import { ActorSystem } from "@cinema/cinema";
 import {
   Accounts,
@@ -16,6 +16,7 @@ import {
   withEnv,
 } from "../cluster/cli/support.ts";
 import { assertRetires } from "../cluster/cli/retired_kind.ts";
+import { until } from "../support/patience.ts";
 import { inStore, newSchema, postgresJs, serverUrl } from "./clients.ts";
 
 function urlOf(schema: string): string {
@@ -60,7 +61,10 @@ Deno.test("The command line reads, changes and backs up a store, also while no n
   await fails(cinema("cancel order 9"), /no workflow "order\/9"/);
   await fails(cinema('send order 1 {"type":"paid"}'), /has ended/);
   await fails(cinema("start account ada"), /is an actor/);
-  await fails(cinema("retry order 2"), /use --service/, 2);
+  for (const line of ["retry order 2", "terminate order 2", "cancel order --paused", "limit-queue order --limit 1"]) {
+    await fails(cinema(line), /use --service/, 2);
+  }
+  assertEquals(await ok(cinema("list order --error STOCK --count")), "1\n");
 
   await withWorker(store, async (entities) => {
     assertEquals(await ok(cinema("start order 5 --wait")), '"eve"\n');
@@ -125,3 +129,25 @@ Deno.test("The command line restores from SQLite into PostgreSQL and back, all o
 });
 
 Deno.test("A kind is retired on PostgreSQL as the manual says", () => assertRetires(urlOf(newSchema())));
+
+Deno.test("a cancel through the inbox warns if the workflow's history does not match its code", async () => {
+  const schema = newSchema();
+  await using client = postgresJs(serverUrl());
+  await client.run(PostgresStore.script({ schema, shards: 2 }));
+  await using store = await PostgresStore.open(client.client, { schema });
+  await withWorker(store, async (entities) => {
+    let name = "pack";
+    const Parcels = workflow("parcel", (_: void, { step, sleep }) => step(name, () => {}).then(() => sleep(60_000)));
+    entities.host(Parcels);
+    const parcel = entities.at(Parcels, "1");
+    await parcel.start();
+    await until(async () => (await parcel.status()).waits === "sleep");
+    name = "wrap";
+    await parcel.retry();
+    await until(async () => (await parcel.history())?.held);
+  });
+  assertMatch(
+    await ok(cinema(`cancel parcel 1 --db ${urlOf(schema)}`)),
+    /^Queued .* but it is held.*\n.*Deploy the code/,
+  );
+});

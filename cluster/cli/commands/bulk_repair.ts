@@ -119,11 +119,24 @@ async function report(
   args: Arguments,
   { terminal }: CommandContext,
 ): Promise<void> {
-  const { total, changed, unchanged, failed, errors, held = 0, holds = [], untagged } = outcome;
+  const { total, changed, unchanged, failed, errors, held = 0, holds = [], paused, untagged } = outcome;
   if (args.has("json")) {
-    await terminal.printJson([{ kind, action, total, changed, unchanged, failed, held, untagged, errors, holds }]);
+    await terminal.printJson([{
+      kind,
+      action,
+      total,
+      changed,
+      unchanged,
+      failed,
+      held,
+      paused,
+      untagged,
+      errors,
+      holds,
+    }]);
   } else {
     await terminal.print([countsText(outcome)]);
+    if (paused) terminal.note(`${paused} of them are paused, so no step or undo starts until "cinema resume".`);
     for (const { key, error } of errors) terminal.note(`${nameOf(kind, key)} has failed: ${error}`);
     for (const { key, error, remedy } of holds) {
       terminal.note(`${nameOf(kind, key)} is held: ${error}`);

@@ -388,6 +388,8 @@ export interface RepairProgress extends Hinted {
   readonly held?: number | undefined;
   /** The first of those for each cause, for up to ten causes. */
   readonly holds?: readonly RemainingHold[] | undefined;
+  /** After `retry` or `cancel`: how many of the `changed` are paused, and so run no step or undo yet. */
+  readonly paused?: number | undefined;
   /** Those to which it does not apply, or which no longer match the filter. */
   readonly unchanged: number;
   readonly failed: number;

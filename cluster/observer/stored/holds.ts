@@ -10,6 +10,8 @@ import { ERROR_CHARS_MAX, REPAIR_ERRORS_MAX, SURVEY_TIMEOUT_MS } from "../limits
 import type { HoldAdvice, RemainingHold, RepairProgress } from "./documents.ts";
 import { sharedCauseOf } from "./filter.ts";
 
+type Ref = Pick<WorkflowRef<unknown, unknown, never>, "key" | "status">;
+
 /** A history stores only the text of a hold, so its cause is recognized by the words with which Cinema begins it. */
 const MISMATCH = /^its code (asks for "|runs "|does not (ask for|return where)|has no timeout for|lets the function)/;
 const MISSING_VERSION = /^it runs version "/;
@@ -40,13 +42,10 @@ export function adviceFor(error = ""): HoldAdvice {
 }
 
 /**
- * The hold of a workflow once its code has reacted to a repair, if there is one. `before` is its status before the
- * repair. Never rejects, because the repair has been made.
+ * The status of a workflow once its code has reacted to a repair. `before` is its status before the repair. Never
+ * rejects, because the repair has been made.
  */
-export async function holdAfterRepair(
-  ref: Pick<WorkflowRef<unknown, unknown, never>, "key" | "status">,
-  before: WorkflowStatus,
-): Promise<RemainingHold | undefined> {
+async function statusAfterRepair(ref: Ref, before: WorkflowStatus): Promise<WorkflowStatus | undefined> {
   const look = () =>
     ref.status({ timeout: SURVEY_TIMEOUT_MS, ...{ [WHEN_CAUGHT_UP]: true } })
       .catch(ignore("The repair must not be reported as failed"));
@@ -54,16 +53,12 @@ export async function holdAfterRepair(
     ![MISMATCH, MISSING_VERSION, CODE_FAULT].some((cause) => cause.test(before.error ?? ""));
   let status = await look();
   for (const pauseMs of wasHeldAtStep ? STEP_PAUSES_MS : []) {
-    if (status === undefined || !isAtSameStep(status, before)) break;
+    if (status === undefined || status.isPaused || !isAtSameStep(status, before)) break;
     // This wait must also end in a system whose clock is moved by hand.
     await sleep(systemClock, pauseMs);
     status = await look();
   }
-  if (status?.kind !== "held") return undefined;
-  const error = keepStart(status.error ?? "", ERROR_CHARS_MAX);
-  const advice = adviceFor(error);
-  const remedy = status.isPaused ? `The workflow is paused, so resume it first. ${advice.remedy}` : advice.remedy;
-  return { key: ref.key, error, ...advice, remedy };
+  return status ?? undefined;
 }
 
 /** Whether the step or undo that was held may still be in its new attempt. */
@@ -71,20 +66,29 @@ function isAtSameStep({ kind, done, tries, waits }: WorkflowStatus, before: Work
   return (kind === "undoing" || (kind === "running" && done === before.done)) && (tries ?? waits) === undefined;
 }
 
-/** Counts the workflows that are held after a repair, and keeps the first of each cause. */
+/** Counts the workflows that are held or paused after a repair, and keeps the first hold of each cause. */
 export class HoldTally {
   readonly #firsts: Map<string, RemainingHold> = new Map();
-  #count = 0;
+  #held = 0;
+  #paused = 0;
 
-  add(hold: RemainingHold | undefined): void {
-    if (hold === undefined) return;
-    this.#count++;
-    const cause = sharedCauseOf(hold.error);
-    if (!this.#firsts.has(cause) && this.#firsts.size < REPAIR_ERRORS_MAX) this.#firsts.set(cause, hold);
+  /** Looks at a workflow that has just been repaired, and had the status `before`. */
+  async look(ref: Ref, before: WorkflowStatus): Promise<void> {
+    const status = await statusAfterRepair(ref, before);
+    if (status?.isPaused) this.#paused++;
+    if (status?.kind !== "held") return;
+    this.#held++;
+    const error = keepStart(status.error ?? "", ERROR_CHARS_MAX);
+    const cause = sharedCauseOf(error);
+    if (this.#firsts.has(cause) || this.#firsts.size === REPAIR_ERRORS_MAX) return;
+    this.#firsts.set(cause, { key: ref.key, error, ...adviceFor(error) });
   }
 
   /** The fields for a line of the response. */
-  get fields(): Pick<RepairProgress, "held" | "holds"> {
-    return this.#count === 0 ? {} : { held: this.#count, holds: [...this.#firsts.values()] };
+  get fields(): Pick<RepairProgress, "held" | "holds" | "paused"> {
+    return {
+      ...this.#held > 0 && { held: this.#held, holds: [...this.#firsts.values()] },
+      ...this.#paused > 0 && { paused: this.#paused },
+    };
   }
 }

@@ -87,7 +87,8 @@ Deno.test("retry says that faulty code or a rejected undo holds a workflow again
   await startOrders(shop, "hold", "held", ["1"]);
   assertMatch(await ok(cinema("retry order 1")), /held again: .*A bug \\u001b.*\nFix the workflow's code/);
   await ok(cinema("pause order 1"));
-  assertMatch(await ok(cinema("retry order 1")), /held again: .*\nThe workflow is paused, so resume it first/);
+  assertMatch((await cinema("retry order 1")).err, /"order\/1" is paused, so no step or undo starts/);
+  assertMatch((await cinema("cancel order --paused --yes")).err, /1 of them are paused/);
 
   const parcels = hostParcels(shop);
   await parcels.start("1");
