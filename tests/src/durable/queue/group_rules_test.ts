@@ -216,15 +216,14 @@ test("a kind without queue.group rejects a group, except to release it", () =>
     assertEquals(await entities.limitQueue(Ungrouped, { groupLimit: null }, { group: "a" }), false);
   }));
 
-/** Gives each of `count` groups an override and a waiting job, and changes the queue's `groupLimit` after a restart. */
+/** Pauses `count` groups that have a waiting job each, and changes the queue's `groupLimit` after a restart. */
 async function assertSweepLoadsInBulk(count: number): Promise<void> {
   const world = { store: new MemoryStore({ forgets: false }), clock: new ManualClock() };
   const host = (entities: Entities) => entities.host(Jobs, () => Promise.resolve(), { queue: { group: String } });
   const keys = keysUpTo(count);
   await play(async ({ entities, clock }) => {
     host(entities);
-    await entities.pauseQueue(Jobs);
-    await Promise.all(keys.map((group) => entities.limitQueue(Jobs, { groupLimit: 2 }, { group })));
+    await Promise.all(keys.map((group) => entities.pauseQueue(Jobs, { group })));
     await Promise.all(keys.map((key) => at(entities, key).start(key)));
     while ((await entities.queue(Jobs)).waiting < count) await delay(clock, 10);
   }, world);
@@ -233,7 +232,7 @@ async function assertSweepLoadsInBulk(count: number): Promise<void> {
     await entities.limitQueue(Jobs, { groupLimit: 1 });
     await delay(clock, 10 * SECOND);
     assertLess(loads.size, 10 * Math.ceil(count / QUEUE_SWEEP_ROWS));
-    await entities.resumeQueue(Jobs);
+    await Promise.all(keys.map((group) => entities.resumeQueue(Jobs, { group })));
     await awaitEnds(entities, keys);
   }, world);
 }
