@@ -5,6 +5,7 @@ import { members } from "./members/checker.ts";
 import { messages } from "./messages/checker.ts";
 import { pages } from "./pages/checker.ts";
 import { queues } from "./queues/checker.ts";
+import { repairs } from "./repairs/checker.ts";
 import { resends } from "./resends/checker.ts";
 import type { Checker } from "./runner/checker.ts";
 import { workflows } from "./workflows/checker.ts";
@@ -18,6 +19,7 @@ export const CHECKERS: readonly Checker[] = [
   members,
   durableActors,
   workflows,
+  repairs,
   queues,
   pages,
 ];

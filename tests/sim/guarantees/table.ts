@@ -303,6 +303,35 @@ const WORKFLOWS: Row[] = [
     laws: ["workflows: an accepted message is received or reported", "workflows: a rejected message is not received"],
   },
   {
+    says: "takes effect once, and its answer is true",
+    laws: [
+      "repairs: an answer is true",
+      "repairs: a repair takes effect once",
+      "repairs: a failed repair takes effect at most once",
+      "repairs: a repair fails only in a fault",
+      "repairs: no run is added",
+    ],
+    reason: "The checkers do not play the repairs of durable actors.",
+    tests: ["tests/src/durable/repair/repair_test.ts"],
+  },
+  {
+    says: "A repair loses no undo",
+    laws: [
+      "repairs: money balances",
+      "repairs: no slot leaks",
+      "repairs: a repaired workflow ends",
+      "repairs: nothing is held",
+    ],
+  },
+  {
+    says: "`trigger` or `backfill` returns happens once",
+    laws: ["repairs: a requested run happens once"],
+  },
+  {
+    says: "gets one run's whole output",
+    laws: ["repairs: a reader ends", "repairs: a reader stays with its run", "repairs: a reader misses nothing"],
+  },
+  {
     says: "admits no job beyond the limits in force",
     laws: [
       "queues: the limits in force hold",

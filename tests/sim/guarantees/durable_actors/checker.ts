@@ -22,6 +22,7 @@ export const durableActors: Checker<ReplicasSetup, Step> = {
   excuses: { ...REPLICAS_EXCUSES, ...EXCUSES },
   faults: REPLICAS_FAULTS,
   lawsOfFaults: [...SHUTDOWN_LAWS, "a shutdown fails nothing"],
+  calls: ["Entities.host", "Entities.hostInMemory", "Entities.project", "Entities.close"],
   seeds: {
     gate: [1, 2, 6, 9, 11, 12, 26, 36, 38, 47, 53, 54, 66, 70, 78, 92, 103, 107, 110, 116, 123, 132, 136, 150, 553],
     faultless: [7],

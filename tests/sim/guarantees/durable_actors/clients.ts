@@ -66,6 +66,7 @@ export class Clients {
       sink: (id) => this.sunk.add(id),
       project: (key, ids) => this.projected.push({ key, ids }),
     }, { idleTimeout: this.#replicas.setup.idleTimeout, release: run.release });
+    for (const method of ["host", "hostInMemory", "project"]) this.#replicas.history.called(`Entities.${method}`);
   }
 
   async follow(entities: Entities, run: Run): Promise<void> {

@@ -46,7 +46,12 @@ export class CarefulOperator extends Operator {
   }
 
   get #seen(): string | undefined {
-    return this.#sight && describeSight(this.program, this.#sight, this.books);
+    return this.#sight && describeSight(this.program, this.#sight, this.#state);
+  }
+
+  #shows(state: State): boolean {
+    const { program } = this;
+    return this.#sight !== undefined && describeSight(program, this.#sight, state) === describeState(program, state);
   }
 
   /** Returns whether the workflow is at rest in a known state, so that the next move can follow. */
@@ -89,7 +94,7 @@ export class CarefulOperator extends Operator {
         const earlier = this.#seen;
         this.#sight = await this.look(state.key).catch(ignore("The operator looks again")) ?? undefined;
         if (this.#seen !== earlier) history.note(this.program.order, `shows ${state.key} as ${this.#seen}`);
-        if (this.#seen !== describeState(this.program, state)) continue;
+        if (!this.#shows(state)) continue;
         this.key = state.key;
         return true;
       }

@@ -27,7 +27,7 @@ export const repairs: Checker<Setup, Step> = {
   faults: [...REPLICAS_FAULTS, ...MISHAPS],
   lawsOfFaults: [...SHUTDOWN_LAWS, "a failed repair takes effect at most once"],
   calls: [...VERBS.map((verb) => `WorkflowRef.${verb}`), "Schedule.trigger", "Schedule.backfill"],
-  seeds: { gate: [1], faultless: [1], slow: 200 },
+  seeds: { gate: [20, 28, 46, 47, 54, 64, 68, 70], faultless: [4], slow: 200 },
   draw,
   play,
   simplify,

@@ -83,11 +83,16 @@ export class Desk {
     }
     const { error } = end;
     if (error instanceof Rejection) return "rejected";
-    if (!(error instanceof MessageError) || this.isQuiet(sentAt, replicas.now)) {
+    if (!(error instanceof MessageError) || this.#isGraceful(sentAt)) {
       history.violate("a repair fails only in a fault", `${method} as ${id}: ${error}`, subject);
     }
     history.count(`failed ${method}`);
     return error instanceof MessageError && error.outcome === "not-delivered" ? "not-delivered" : "unknown";
+  }
+
+  /** Whether replicas have at most come and gone gracefully since a call was sent, and shortly before. */
+  #isGraceful(sentAt: number): boolean {
+    return this.replicas.setup.weather === "calm" || this.isQuiet(sentAt, this.replicas.now);
   }
 
   /** Lets the mishaps of a call strike now, or at the next commit of its key. Returns a function that ends the wait. */

@@ -3,7 +3,8 @@ export const LAWS = {
   "an answer is true": "A repair says true exactly if it has changed the workflow, and is refused only for a reason.",
   "a repair takes effect once": "After each repair, the workflow comes to rest where one such call leads, and stays.",
   "a failed repair takes effect at most once": "After a failure, the workflow is as after one call, or as before it.",
-  "a repair fails only in a fault": "A repair fails only near a fault, and its error has an outcome.",
+  "a repair fails only in a fault":
+    "A repair fails only near a fault other than a graceful shutdown, and its error has an outcome.",
   "no run is added": "Among racing repairs, a key has no more runs than starts and reruns that may have succeeded.",
   "a repaired workflow ends": "Once it is resumed and cancelled, and its undos work, each workflow ends.",
   "money balances": "A done run keeps its payments. An undone one refunds them, unless an operator has prevented that.",

@@ -59,7 +59,8 @@ export abstract class Operator {
   protected async look(key: string): Promise<Sight> {
     const ref = this.desk.edge.entities!.at(KINDS[this.program.kind], key);
     const [status, history] = await Promise.all([ref.status(), ref.history()]);
-    return { status, history };
+    const { runs, chargeCount, refunded } = this.books;
+    return { status, history, counts: { runs: runs.size, charges: chargeCount, refunds: refunded.size } };
   }
 
   /** How many calls of these methods may have changed the workflow. */

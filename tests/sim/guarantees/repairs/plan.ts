@@ -100,6 +100,8 @@ export interface Request extends Moment {
 export type Step = Fault | Mishap | Order | Request;
 
 const ORDERS = 10;
+/** So many orders get a second start while a reader waits for their first output, which random moves seldom do. */
+const SCENES = 1;
 const MOVES = 9;
 const KILLS_MAX = 3;
 const QUEUES: readonly Setup["queue"][] = [
@@ -118,15 +120,11 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
   };
   const faults = drawFaults(dice, setup);
   const orders = dice.times(ORDERS, (index): Order => {
-    const program = drawProgram(dice, `o${index}`);
-    const isCareful = dice.chance(0.75);
-    return {
-      kind: "order",
-      ...drawMoment(dice, faults),
-      program,
-      isCareful,
-      moves: drawMoves(dice, program, isCareful),
-    };
+    const isScene = index < SCENES;
+    const program = (isScene ? drawLateWriter : drawProgram)(dice, `o${index}`);
+    const isCareful = isScene || dice.chance(0.7);
+    const moves = drawMoves(dice, program, { isCareful, opening: isScene ? ["start", "start", "wake"] : [] });
+    return { kind: "order", ...drawMoment(dice, faults), program, isCareful, moves };
   });
   const requests = dice.times(5, (): Request => ({
     kind: dice.pick(["trigger", "backfill"]),
@@ -134,6 +132,8 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     daysAgo: 1 + dice.below(4),
     idempotencyKey: dice.pick(["k", "k", null]),
   }));
+  // The laws about readers and about failures are strictest in a history without any fault.
+  if (setup.weather === "calm" && dice.chance(0.5)) return { setup, steps: [...orders, ...requests] };
   return { setup, steps: [...faults, ...orders, ...requests, ...drawMishaps(dice, setup, orders)] };
 }
 
@@ -162,12 +162,20 @@ function drawProgram(dice: Dice, order: string): Program {
   return { order, kind, isDelayed: dice.chance(0.15), stages, isRejected: dice.chance(0.4) };
 }
 
-/** Most moves suit the state in which the earlier ones leave the workflow. */
-function drawMoves(dice: Dice, program: Program, isCareful: boolean): Move[] {
+/** A program that writes its first output after a sleep. */
+function drawLateWriter(dice: Dice, order: string): Program {
+  const pay: Stage = { is: "pay", obstacle: dice.pick([undefined, "fails"]), undoObstacle: undefined };
+  return { order, kind: "repeatable", isDelayed: false, stages: [{ is: "sleep" }, pay], isRejected: dice.chance(0.3) };
+}
+
+/** After the `opening`, most moves suit the state in which the earlier ones leave the workflow. */
+function drawMoves(dice: Dice, program: Program, style: { isCareful: boolean; opening: readonly Verb[] }): Move[] {
+  const { isCareful, opening } = style;
   let state: State = { ...UNSTARTED, key: program.order };
   return dice.times(MOVES, (index) => {
-    const verb = dice.pick(index > 0 && dice.chance(0.15) ? VERBS : suitableVerbs(program, state));
-    const reader = { from: dice.below(60), leadMs: dice.pick([0, 3, 30, 600, 600]), resumes: dice.chance(0.3) };
+    const verb = opening[index] ?? dice.pick(index > 0 && dice.chance(0.15) ? VERBS : suitableVerbs(program, state));
+    const leadMs = index < opening.length ? 600 : dice.pick([0, 3, 10, 30, 600]);
+    const reader = { from: dice.below(60), leadMs, resumes: dice.chance(0.3) };
     const move: Move = {
       id: `${program.order}m${index}`,
       // Forks that race with other repairs would leave open whose payments are whose.
@@ -176,7 +184,9 @@ function drawMoves(dice: Dice, program: Program, isCareful: boolean): Move[] {
       from: dice.below(60),
       isExact: dice.chance(0.3),
       stage: dice.chance(0.2) ? null : dice.below(program.stages.length),
-      reader: dice.chance(verb === "start" || verb === "rerun" ? 0.7 : 0.2) ? reader : null,
+      reader: index < opening.length || dice.chance(["start", "rerun", "delete"].includes(verb) ? 0.7 : 0.2)
+        ? reader
+        : null,
     };
     state = predict(program, state, move)?.state ?? state;
     return move;

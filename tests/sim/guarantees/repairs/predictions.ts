@@ -23,6 +23,8 @@ const RULES: Readonly<Record<Verb, Rule>> = {
   },
   retry(program, state) {
     if (state.isPaused) return undefined;
+    // The attempt of a skipped step may still be running, and then counts as something to retry.
+    if (isUnderWay(state) && !isAt("pay", program, state) && state.skips.length > 0) return undefined;
     return isAt("pay", program, state) && { ...state, retries: state.retries + 1 };
   },
   skip(program, state, { id }) {

@@ -22,7 +22,9 @@ export const KINDS: Readonly<Record<Program["kind"], Workflow<Program, Result>>>
 export const Parcels: Workflow<void, void> = workflow("parcel", (_: void, { sleep }) => sleep(DAY_MS));
 
 export const DAY_MS = 86_400_000;
-export const UNDO_REJECTED = "The provider refuses this refund";
+/** The words with which the error of each obstacle begins. */
+export const PROVIDER = "The provider";
+export const UNDO_REJECTED = `${PROVIDER} refuses this refund`;
 const FLAP_MS = 4_000;
 
 /** What the provider has seen of one order. It obeys idempotency keys, and a refund blocks a late charge. */
@@ -93,7 +95,8 @@ async function fulfil(program: Program, ctx: WorkflowContext<Program>, host: Run
       const result = await ctx.step(payStepOf(index), (step) => pay(payment, chunk, step), {
         undo: () => refund(payment),
         abortOnCancel: true,
-        backoff: (_, error) => `${error}`.includes("flaps") ? FLAP_MS : DAY_MS,
+        // A write of output can fail with the store, and that must not leave the step stuck.
+        backoff: (_, error) => `${error}`.includes(`${PROVIDER} fails`) ? DAY_MS : FLAP_MS,
       });
       results.push(result);
     }
@@ -123,12 +126,12 @@ async function pay({ id, stage, host, books }: Payment, chunk: string, step: Ste
   if (stage.obstacle === "hangs" && !step.signal.aborted) {
     await new Promise((resolve) => step.signal.addEventListener("abort", resolve));
   }
-  throw new Error(`The provider ${stage.obstacle}`);
+  throw new Error(`${PROVIDER} ${stage.obstacle}`);
 }
 
 function refund({ id, stage, books }: Payment): void {
   const obstacle = books.acceptsRefunds ? undefined : stage.undoObstacle;
   if (obstacle === "rejected") throw new Rejection(UNDO_REJECTED);
-  if (obstacle === "fails") throw new Error("The provider fails");
+  if (obstacle === "fails") throw new Error(`${PROVIDER} fails`);
   books.refunded.add(id);
 }

@@ -6,12 +6,14 @@
 import type { HistoryEntry, WorkflowHistory, WorkflowStatus } from "@cinema/cinema/durable";
 import { isUnderWay, type State } from "./model.ts";
 import type { Program } from "./plan.ts";
-import type { Books } from "./shop.ts";
+import { PROVIDER } from "./shop.ts";
 
 /** What an operator can read about a workflow. */
 export interface Sight {
   readonly status: WorkflowStatus;
   readonly history: WorkflowHistory | undefined;
+  /** What the provider has seen of the whole order. */
+  readonly counts: Pick<State, "runs" | "charges" | "refunds">;
 }
 
 interface View extends Pick<State, "phase" | "isPaused" | "hasNextRun" | "skips" | "runs" | "charges" | "refunds"> {
@@ -38,26 +40,28 @@ export function describeState({ stages }: Program, state: State): string {
   });
 }
 
-export function describeSight({ stages }: Program, sight: Sight, books: Books): string {
-  const { status, history } = sight;
+/** If a fault has added attempts, their number says nothing about `retry()`, and is taken from `expected`. */
+export function describeSight({ stages }: Program, sight: Sight, expected: State): string {
+  const { status, history, counts } = sight;
   const entries = history?.entries ?? [];
   const stageOf = (entry: HistoryEntry) =>
     entries.filter(({ index, name }) => index < entry.index && /^id\d$/.test(name)).length - 1;
   const stuck = stuckEntryOf(sight);
   const stage = stuck && stageOf(stuck);
   const phase = status.waits === "delay" ? "delayed" : status.kind === "held" ? "undoing" : status.kind;
+  const hasOtherErrors = stuck?.failures?.some(({ error }) => !error.includes(PROVIDER));
+  const tries = hasOtherErrors ? expected.retries + 1 : stuck?.tries;
   return describe({
+    ...counts,
     phase,
     stage,
     isPaused: status.isPaused ?? false,
     hasNextRun: history?.nextStart !== undefined,
     skips: entries.map(({ result }) => MOVE_ID.exec(`${result}`)?.[0]),
     reason: phase === "undone" ? MOVE_ID.exec(status.error ?? "")?.[0] : undefined,
-    isFailing: stuck !== undefined && (status.tries !== undefined || status.kind === "held"),
-    tries: phase === "running" && stages[stage ?? -1]?.obstacle === "fails" ? stuck!.tries : undefined,
-    runs: books.runs.size,
-    charges: books.chargeCount,
-    refunds: books.refunded.size,
+    isFailing: stuck !== undefined && (status.tries !== undefined || status.kind === "held") &&
+      status.error!.includes(PROVIDER),
+    tries: phase === "running" && stages[stage ?? -1]?.obstacle === "fails" ? tries : undefined,
   });
 }
 

@@ -32,6 +32,7 @@ export const workflows: Checker<Setup, Step> = {
     "a shutdown repeats no step",
     "a wait outlasts a failed read",
   ],
+  calls: ["WorkflowRef.send", "WorkflowRef.ask"],
   seeds: {
     gate: [5001, 5008, 5021, 5028, 5030, 5032, 5036, 5045, 5062, 5094, 5098, 5106, 5107, 5156],
     faultless: [82, 83, 99],

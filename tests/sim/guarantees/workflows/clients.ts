@@ -90,6 +90,7 @@ class Client {
     if (wasAccepted) this.#record.history.cover("a retry gets the first answer");
     try {
       await this.#ref(isKeyed ? type : undefined).send({ type }, { timeout: TIMEOUT_MS, early });
+      this.#record.history.called("WorkflowRef.send");
     } catch (error) {
       // A refusal is not stored, so a retry may be accepted after it. The reverse would be wrong.
       const isReversed = wasAccepted && error instanceof Rejection;
@@ -100,7 +101,10 @@ class Client {
 
   #ask({ type, isKeyed, early }: NoteCall): Promise<void> {
     const reply = this.#ref(isKeyed ? type : undefined).ask({ type }, { early });
-    const learnt = reply.then((id) => this.#record.learn({ [id]: type }));
+    const learnt = reply.then((id) => {
+      this.#record.history.called("WorkflowRef.ask");
+      this.#record.learn({ [id]: type });
+    });
     this.#watch(`ask ${type}`, learnt);
     return learnt;
   }

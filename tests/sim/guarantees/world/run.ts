@@ -138,6 +138,7 @@ export class Run {
       this.stage = stage;
       await close();
       history.note(this.name, `has finished ${stage}`);
+      if (stage === "entities.close" && this.entities !== undefined) history.called("Entities.close");
     }
     this.stage = "done";
   }
