@@ -6,6 +6,7 @@ import { Entities, type StepDefaults } from "@cinema/cinema/durable";
 import { assertAheadContinues } from "../src/durable/workflow/fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../src/durable/workflow/fixtures/concurrency.ts";
 import { assertPausedQueueContinues } from "../src/durable/workflow/fixtures/paused_queue.ts";
+import { assertQueueOverridesContinue } from "../src/durable/workflow/fixtures/queue_overrides.ts";
 import { assertStandstillContinues } from "../src/durable/workflow/fixtures/standstill.ts";
 import { hang, Jobs } from "../src/durable/workflow/jobs.ts";
 import { resultOf, withBooks } from "./books.ts";
@@ -13,6 +14,9 @@ import { inStore } from "./clients.ts";
 
 Deno.test("A paused queue with group rates in a stored fixture resumes", () =>
   inStore(({ store }) => assertPausedQueueContinues(store)));
+
+Deno.test("A queue with overrides and paused groups in a stored fixture resumes", () =>
+  inStore(({ store }) => assertQueueOverridesContinue(store)));
 
 Deno.test("A queue with a concurrency limit in a stored fixture resumes", () =>
   inStore(({ store }) => assertConcurrencyContinues(store)));

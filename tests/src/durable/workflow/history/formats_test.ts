@@ -13,6 +13,7 @@ import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
 import { assertForksContinue } from "../fixtures/forks.ts";
 import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
+import { assertQueueOverridesContinue } from "../fixtures/queue_overrides.ts";
 import { assertReceiptsAreRead } from "../fixtures/receipts.ts";
 import { assertRerunsContinue } from "../fixtures/reruns.ts";
 import { assertStrictContinues } from "../fixtures/strict_continued.ts";
@@ -83,6 +84,12 @@ Deno.test("a paused queue in a stored fixture keeps its pause and its group rate
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertPausedQueueContinues(store, new ManualClock());
+  }));
+
+Deno.test("a queue in a stored fixture keeps its overrides and its paused groups", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertQueueOverridesContinue(store, new ManualClock());
   }));
 
 Deno.test("strict workflows in a stored fixture resume with their branches, shields, time and random values", () =>
