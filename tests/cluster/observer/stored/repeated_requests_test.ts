@@ -4,14 +4,7 @@ import { assertEquals } from "@std/assert";
 import { observer } from "../../../../cluster/observer/mod.ts";
 import { TakenRequests } from "../../../../cluster/observer/stored/taken_requests.ts";
 import { ActorSystem, Rejection } from "../../../../mod.ts";
-import {
-  type DurableContext,
-  DurableMethodActor,
-  Entities,
-  entity,
-  MemoryStore,
-  workflow,
-} from "../../../../src/durable/mod.ts";
+import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { ManualClock, Simulation } from "@cinema/cinema/testing";
 import { HERE } from "../../../support/observer.ts";
 import { replicaStarter } from "../../../support/simulated_replicas.ts";
@@ -24,9 +17,6 @@ const Naps = workflow<null, void>("nap");
 class Account extends DurableMethodActor<{ cents: number }> {
   add({ cents }: { cents: number }) {
     return this.state.cents += cents;
-  }
-  erase(_: object, ctx: DurableContext) {
-    ctx.delete();
   }
 }
 const Accounts = entity<Account>("account");

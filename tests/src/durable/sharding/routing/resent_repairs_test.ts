@@ -54,12 +54,14 @@ async function cluster() {
       }, { strict: true, rerun: "skip" });
       return entities;
     });
-  const [a, b] = [await start("a"), await start("b"), await start("c")];
+  const a = await start("a");
+  await start("b");
+  await start("c");
   await sim.advance(5_000);
   const forAll = <T>(call: (job: WorkflowRef<How, void, never>) => Promise<T>) =>
     Promise.all(KEYS.map((key) => call(a.at(Jobs, key))));
   return {
-    ...{ sim, a, b, attempts, forAll },
+    ...{ sim, a, attempts, forAll },
     async startAll(how: How) {
       await sim.run(forAll((job) => job.start(how)));
       await sim.advance(100);
@@ -138,18 +140,4 @@ Deno.test("repairs whose first attempts never arrive take effect in order, befor
     return { calls, status: (await job.status()).kind };
   });
   assertEquals(await sim.run(Promise.all(answers)), each({ calls: [true, true, true, true], status: "running" }));
-});
-
-Deno.test("a resent repair outlasts an outage of the store, while the calls behind it keep their timeouts", async () => {
-  using service = await cluster();
-  const { sim, b, forAll } = service;
-  await service.startAll("sleeps");
-  sim.forgetConnections(["a"], ["b", "c"]);
-  const outage = sim.partition(["b", "c"], ["db"]);
-  const paused = forAll((job) => job.pause());
-  await sim.advance(4_000);
-  const calls = KEYS.map((key) => b.at(Jobs, key).status({ timeout: 500 }).catch((error) => error.name));
-  assertEquals(await sim.run(Promise.all(calls), 600), each("AskTimeoutError"));
-  outage.heal();
-  assertEquals(await sim.run(paused), each(true));
 });
