@@ -156,6 +156,9 @@ export const UNDONE_READ_MAX = 5_000;
 /** The pause after such a search, for each row that it has read. That limits it to about one statement a second. */
 export const UNDONE_ROW_GAP_MS = 4;
 
+/** How long the overview waits for such a search if it has the result of an earlier one to show. */
+export const UNDONE_WAIT_MS = 250;
+
 /** How long a job that has failed for good needs attention. Nobody can dismiss it, so that must end by itself. */
 export const FAILED_RECENTLY_MS = 3_600_000;
 

@@ -9,9 +9,17 @@
 
 import { internalsOf, type ListedWorkflow } from "../../../src/durable/spi.ts";
 import type { Clock } from "../../../src/spi.ts";
-import { FAILED_RECENTLY_MS, JOB_SURVEY_GAP_MS, SLOW_QUEUE_MS, UNDONE_READ_MAX, UNDONE_ROW_GAP_MS } from "../limits.ts";
+import {
+  FAILED_RECENTLY_MS,
+  JOB_SURVEY_GAP_MS,
+  SLOW_QUEUE_MS,
+  UNDONE_READ_MAX,
+  UNDONE_ROW_GAP_MS,
+  UNDONE_WAIT_MS,
+} from "../limits.ts";
 import type { SlowQueue, TroubleGroup, UndoneCount } from "./documents.ts";
 import type { NodeReport, ReachedKind } from "./inventory.ts";
+import { within } from "./read_deadline.ts";
 import { groupsOf } from "./trouble_groups.ts";
 
 /** What the newest undone workflows of a kind show. */
@@ -23,6 +31,8 @@ export interface Failures {
 /** The latest read of a kind's undone workflows. Its times are `Infinity` while it is in progress. */
 interface FailuresRead {
   readonly result: Promise<Failures>;
+  /** Its result once it has ended, and until then that of the read before it. */
+  known: Failures | undefined;
   /** How many workflows the nodes had reported as undone when the read began. */
   readonly reported: number;
   /** The earliest time for the next read. */
@@ -53,11 +63,17 @@ export class JobSurvey {
   failuresOf(kind: ReachedKind, { failed, cancelled }: NodeReport): Promise<Failures> {
     const reported = [...failed, ...cancelled].reduce((sum, one) => one.kind === kind.name ? sum + one.count : sum, 0);
     const last = this.#failures.get(kind.name);
-    if (last !== undefined && this.#clock.now() < (reported === last.reported ? last.staleAt : last.freshUntil)) {
-      return last.result;
-    }
+    const isCurrent = last && this.#clock.now() < (reported === last.reported ? last.staleAt : last.freshUntil);
+    const { result, known } = isCurrent ? last : this.#beginRead(kind, reported, last?.known);
+    if (known === undefined) return result;
+    // A busy store must neither delay the other troubles, nor make the largest one vanish from the list.
+    return within(this.#clock, UNDONE_WAIT_MS, result).catch(() => known);
+  }
+
+  #beginRead(kind: ReachedKind, reported: number, known: Failures | undefined): FailuresRead {
     const result = readFailures(kind).then((failures) => {
       const now = this.#clock.now();
+      read.known = failures;
       read.freshUntil = now + failures.undone.count * UNDONE_ROW_GAP_MS;
       // Listed failures can be rerun through another node, which reports nothing about that.
       read.staleAt = failures.groups.length > 0 ? read.freshUntil : now + JOB_SURVEY_GAP_MS;
@@ -66,9 +82,9 @@ export class JobSurvey {
       read.freshUntil = read.staleAt = -Infinity;
       throw error;
     });
-    const read: FailuresRead = { result, reported, freshUntil: Infinity, staleAt: Infinity };
+    const read: FailuresRead = { result, known, reported, freshUntil: Infinity, staleAt: Infinity };
     this.#failures.set(kind.name, read);
-    return result;
+    return read;
   }
 
   /** Returns the queue of a kind if its oldest job has waited for long. */

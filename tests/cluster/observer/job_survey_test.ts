@@ -109,6 +109,19 @@ Deno.test("failures are listed after their node has died, and until they are rer
   assertEquals(await a.failures(), []);
 });
 
+Deno.test("failures stay listed while the store is too slow to search for more", async () => {
+  let slowed: Promise<void> | undefined;
+  const { sim, start } = setUp(interceptedStore(new MemoryStore(), {
+    call: (call, method) => method === "findRuns" && slowed ? slowed.then(call) : call(),
+  }));
+  const { run, failures } = await start("a");
+  await run("plain", "1");
+  assertEquals(await failures(), [`1 ${OUTAGE}`]);
+  await sim.advance(2_000);
+  slowed = new Promise(() => {});
+  assertEquals(await failures(), [`1 ${OUTAGE}`]);
+});
+
 Deno.test("a queue is listed once its oldest job has waited for long, unless that job's group is paused", async () => {
   const { sim, start } = setUp();
   const { entities, read, post } = await start("a");

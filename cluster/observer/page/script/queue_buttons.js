@@ -46,11 +46,13 @@ export function pauseButtons(queue, group) {
       ...stillPaused && { warning: stillPaused },
       body: { action: "resume-queue", kind, group: group?.name },
     });
-  const noun = group === undefined ? " queue" : "";
+  const labels = group === undefined
+    ? { pause: "Pause queue", resume: "Resume queue" }
+    : { pause: isPaused ? "Pause longer" : "Pause", resume: "Resume" };
   return [
     // An operator's pause outlasts one that ends by itself.
-    (!isPaused || pausedUntil !== undefined) && actionButton(`Pause${noun}`, pause),
-    isPaused && actionButton(`Resume${noun}`, resume),
+    (!isPaused || pausedUntil !== undefined) && actionButton(labels.pause, pause),
+    isPaused && actionButton(labels.resume, resume),
   ];
 }
 

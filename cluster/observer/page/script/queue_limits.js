@@ -56,7 +56,7 @@ export function limitFields(name, limit) {
   const lifted = html("input", { type: "checkbox", name: `${name} lifted`, ...limit === null && { checked: "" } });
   return [
     field(title, { ...whole, value: `${limit ?? ""}` }),
-    box("label", "check", lifted, "Unlimited instead: all waiting workflows may begin at once"),
+    box("label", "option", lifted, "Unlimited instead: only the queue's other limits apply"),
   ];
 }
 

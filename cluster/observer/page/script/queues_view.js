@@ -64,8 +64,9 @@ function queueCard(queue, sought, known) {
  * @param {StoredKinds} known
  */
 function drawLimits(queue, { admin }) {
-  const { overrides = {}, hosted = {} } = queue;
-  const names = LIMIT_NAMES.filter((name) => admin || queue[name] || name in overrides);
+  const { overrides = {}, hosted = {}, hasGroups } = queue;
+  const settable = admin ? LIMIT_NAMES.filter((name) => hasGroups !== false || !name.startsWith("group")) : [];
+  const names = LIMIT_NAMES.filter((name) => settable.includes(name) || queue[name] || name in overrides);
   return names.length > 0 && listing(names, { keyOf: (name) => name, empty: "" }, {
     "Setting": (name) => LIMITS[name].title,
     "In force": (name) => [
@@ -87,11 +88,11 @@ function drawLimits(queue, { admin }) {
  * @returns {Part[]}
  */
 function drawGroups(queue, sought, { admin, at }) {
-  const { kind, groups, idle } = queue;
+  const { kind, groups, hasGroups, idle } = queue;
   if (groups === undefined) return [];
   const hasNames = groups.some(({ name }) => name !== "");
-  // The workflows of a kind without groups are all in one that has no name.
-  if (groups.length > 0 && !hasNames) return [];
+  // Groups can be left over from a deployment that had them.
+  if (hasGroups === false && !hasNames) return [];
   const search = filterForm(
     html("input", { type: "hidden", name: "kind", value: kind }),
     field("Find a group by its exact name", { name: "group", value: sought ?? "" }),
