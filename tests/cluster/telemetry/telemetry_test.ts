@@ -339,7 +339,7 @@ Deno.test("startTelemetry() applies to systems created while it is on, and canno
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
   assertThrows(() => startTelemetry(), CinemaError, "already running");
-  assertEquals(otel.callbacks, 32);
+  assertEquals(otel.callbacks, 33);
   telemetry.stop();
   telemetry.stop();
   assertEquals(otel.callbacks, 0);

@@ -232,12 +232,14 @@ async function assertSweepLoadsInBulk(count: number): Promise<void> {
     await entities.limitQueue(Jobs, { groupLimit: 1 });
     await delay(clock, 10 * SECOND);
     assertLess(loads.size, 10 * Math.ceil(count / QUEUE_SWEEP_ROWS));
+    loads.clear();
     await Promise.all(keys.map((group) => entities.resumeQueue(Jobs, { group })));
+    assertLess(loads.size, count / 4);
     await awaitEnds(entities, keys);
   }, world);
 }
 
-test("a change of the queue's groupLimit loads the rules of its groups in a few round trips", () =>
+test("a change of the queue's groupLimit, and resuming many groups, take few round trips", () =>
   assertSweepLoadsInBulk(60));
 
 longTest(
