@@ -8,6 +8,7 @@ import { queues } from "./queues/checker.ts";
 import { repairs } from "./repairs/checker.ts";
 import { resends } from "./resends/checker.ts";
 import type { Checker } from "./runner/checker.ts";
+import { schedules } from "./schedules/checker.ts";
 import { workflows } from "./workflows/checker.ts";
 
 /** All checkers. The gate, the slow suite and the table of guarantees find them here. */
@@ -21,5 +22,6 @@ export const CHECKERS: readonly Checker[] = [
   workflows,
   repairs,
   queues,
+  schedules,
   pages,
 ];

@@ -41,11 +41,6 @@ const UNPLAYED: Readonly<Record<string, string>> = {
   // These need an actor or a projection that is stuck or out of use, which the laws of the checkers forbid.
   "Entities.inspect": "tests/src/durable/repair/repair_test.ts",
   "Entities.retireProjection": "tests/src/durable/host/projection_test.ts",
-  // No checker steers schedules.
-  "Schedule.set": "tests/src/durable/schedule/schedule_test.ts",
-  "Schedule.pause": "tests/src/durable/schedule/schedule_test.ts",
-  "Schedule.resume": "tests/src/durable/schedule/schedule_test.ts",
-  "Schedule.delete": "tests/src/durable/schedule/schedule_test.ts",
 };
 
 /** The names of an object's methods, including inherited ones. It calls no getter. */

@@ -237,6 +237,10 @@ const DURABLE_ACTORS: Row[] = [
     ],
   },
   {
+    says: "cancels the actor's earlier start of that key",
+    laws: ["schedules: a cancel follows its start", "schedules: a cancel spares a later start"],
+  },
+  {
     says: "A reply reflects every change",
     laws: ["durable_actors: a reply reflects earlier answers"],
   },
@@ -268,6 +272,7 @@ const WORKFLOWS: Row[] = [
       "workflows: a started workflow ends",
       "workflows: a rerun is not lost",
       "workflows: nothing is held",
+      "schedules: nothing is held",
       "workflows: a wait ends",
       "workflows: a wait outlasts a failed read",
       "workflows: an end is final",
@@ -301,6 +306,14 @@ const WORKFLOWS: Row[] = [
   {
     says: "is either received, or reported",
     laws: ["workflows: an accepted message is received or reported", "workflows: a rejected message is not received"],
+  },
+  {
+    says: "A schedule starts one run for each of its times",
+    laws: [
+      "schedules: each scheduled time runs",
+      "schedules: no other time runs",
+      "schedules: the status follows the calls",
+    ],
   },
   {
     says: "takes effect once, and its answer is true",
