@@ -147,6 +147,11 @@ export const INCIDENT_CHECKS: readonly Check[] = [
           0,
           "held",
         ]);
+        await entities.at(Orders, "2").pause();
+        await enter(world, "workflow?kind=order&key=2");
+        await press(page, "Retry");
+        await press(dialog, "Retry");
+        await dialog.getByRole("heading", { name: "Retry: 1 workflow is still held" }).waitFor();
         await page.goto("about:blank");
       }
       // The dialog has promised that the undos run after a rollback.
@@ -155,6 +160,12 @@ export const INCIDENT_CHECKS: readonly Check[] = [
       hostOrders(entities, ["reserve", "charge"], undone);
       await entities.at(Orders, "1").result().catch(String);
       assertEquals(undone, ["charge", "reserve"]);
+
+      await entities.at(Orders, "2").retry();
+      const page = await enter(world, "workflow?kind=order&key=2");
+      await press(page, "Cancel");
+      await confirm(page, "Cancel workflow");
+      await page.locator(".toast", { hasText: "No step or undo runs until you choose Resume." }).waitFor();
     },
   },
 ];

@@ -110,15 +110,15 @@ Deno.test("failures are listed after their node has died, and until they are rer
 });
 
 Deno.test("failures stay listed while the store is too slow to search for more", async () => {
-  let slowed: Promise<void> | undefined;
+  let isSlow = false;
   const { sim, start } = setUp(interceptedStore(new MemoryStore(), {
-    call: (call, method) => method === "findRuns" && slowed ? slowed.then(call) : call(),
+    call: (call, method) => method === "findRuns" && isSlow ? new Promise(() => {}) : call(),
   }));
   const { run, failures } = await start("a");
   await run("plain", "1");
   assertEquals(await failures(), [`1 ${OUTAGE}`]);
   await sim.advance(2_000);
-  slowed = new Promise(() => {});
+  isSlow = true;
   assertEquals(await failures(), [`1 ${OUTAGE}`]);
 });
 
