@@ -27,7 +27,7 @@ export async function runDeno(...args: string[]): Promise<void> {
   if (!success) throw new Error(`The command has failed: deno ${args.join(" ")}`);
 }
 
-/** Corrects the imports of a page, such as `from "durable"`, and drops its links to missing anchors. */
+/** Corrects the imports of a page, such as `from "durable"`, names its buttons, and drops its dead links. */
 export function correctPage(html: string, { name, exports }: Manifest): string {
   const specifier = (entry: string): string => {
     if (entry === ".") return name;
@@ -35,6 +35,7 @@ export function correctPage(html: string, { name, exports }: Manifest): string {
   };
   return html
     .replace(/(?<=from &quot;)[\w.]+(?=&quot;)/g, specifier)
+    .replaceAll(`<button class="copyButton"`, `$& aria-label="Copy"`)
     .replace(TYPE_PARAMETER_LINK, (link, page, id) => page === "" && html.includes(` id="${id}"`) ? link : "");
 }
 
@@ -46,6 +47,7 @@ function pageForSite(html: string, { site, files }: Roots): string {
   return html
     .replace(/(?<=href=")file:[^"]+/g, (url) => files + url.replaceAll("&#x2F;", "/").slice(ROOT.href.length))
     .replace(/<script src="[^"]*(search_index|fuse|search)\.js" defer><\/script>/g, "")
+    .replace("<head>", `$&<script src="${base}api_theme.js"></script>`)
     .replace("</head>", `${head}$&`)
     .replace(`<ul class="breadcrumbs">`, `$&<li class="manual"><a href="${base}guide/">← Manual</a></li>`);
 }

@@ -60,7 +60,9 @@ test("resolveLinks() leads links to pages and pictures to the site, and other fi
     "[a](../)": `[a](${site}guide/index.md)`,
     "[a](../../../README.md)": `[a](${site}overview.md)`,
     "[a](../../chat)": `[a](${files}examples/chat)`,
-    "[a]: ../../../bench/README.md#method": `[a]: ${files}bench/README.md#method`,
+    "[a]: ../../../bench/README.md#method": `[a]: ${site}benchmarks.md#method`,
+    "[a](../../../bench/features/README.md)": `[a](${site}comparison/index.md)`,
+    "[a](../../../bench/figures/actors.md)": `[a](${files}bench/figures/actors.md)`,
     '<img src="../../../.github/pictures/a.svg">': `<img src="${site}pictures/a.svg">`,
   };
   for (const [text, resolved] of Object.entries(expected)) {

@@ -24,6 +24,13 @@ export function renderLikeGitHub(md: MarkdownRenderer): void {
     return isRunnable(info, content) ? `<RunnableProgram>${block}</RunnableProgram>` : block;
   };
   rules.html_block = (...args) => html!(...args).replace(PICTURE, TWO_IMAGES);
+  // On a phone, a table of options shows each cell on a line of its own, after the heading of its column.
+  rules.td_open = (tokens, at, options, _env, self) => {
+    const startOf = (type: string): number => tokens.findLastIndex((token, index) => index < at && token.type === type);
+    const heading = tokens[startOf("thead_open") + at - startOf("tr_open") + 2]!;
+    tokens[at]!.attrSet("data-heading", heading.content);
+    return self.renderToken(tokens, at, options);
+  };
   // Vue would evaluate what stands between two pairs of braces.
   rules.code_inline = (...args) => code!(...args).replace("<code", "<code v-pre");
   rules.text = (...args) => text!(...args).replaceAll("{{", "&#123;&#123;");

@@ -106,7 +106,28 @@ Deno.test("the published site", async (t) => {
     assertMatch((await page.locator(".vp-doc img:visible").first().getAttribute("src"))!, /_dark\.svg$/);
     await page.locator(".VPNavBarMenu").getByRole("link", { name: "API" }).click();
     await page.locator("html.dark .ddoc").waitFor();
+    await page.locator("#theme-toggle").click();
+    await page.getByRole("link", { name: "← Manual" }).click();
+    await page.locator("html:not(.dark) .VPDoc").waitFor();
     assertEquals(first.problems, []);
+  });
+
+  await t.step("each button of an API page has a name", async () => {
+    await using api = await visit(browser, `${site}api/~/ActorSystem.html`);
+    assertEquals(await api.page.locator("button:not([aria-label])").count(), 0);
+  });
+
+  await t.step("the sidebar scrolls to the current page", async () => {
+    await using last = await visit(browser, `${site}guide/reference/changes_at_run_time.html`);
+    await last.page.waitForFunction(
+      `document.querySelector(".VPSidebar .is-active")?.getBoundingClientRect().bottom < innerHeight`,
+    );
+  });
+
+  await t.step("a phone shows the defaults in a table of options", async () => {
+    await using phone = await visit(browser, `${site}guide/reference/actors.html`, PHONE);
+    const box = (await phone.page.locator(".api-link + table td[data-heading=default]").first().boundingBox())!;
+    assertGreaterOrEqual(PHONE.viewport.width, box.x + box.width);
   });
 });
 
@@ -206,8 +227,17 @@ async function checkRunButton(t: Deno.TestContext, browser: Browser, site: strin
   await t.step("an edited program runs until its last timer, and Reset restores the original", async () => {
     const code = `const word: string = "later";\nsetTimeout(() => console.log({ word }), 300);`;
     assertEquals(await run(program, code), { status: "Finished.", output: `{ word: "later" }\n`, errors: "" });
+    assertEquals(await home.page.evaluate(`[...CSS.highlights.get("keyword")].map(String)`), ["const"]);
     await program.getByRole("button", { name: "Reset" }).click();
+    assertEquals(await program.locator("[role=log] span").count(), 0);
     assertEquals(await run(program), original);
+  });
+
+  await t.step("Ctrl+Enter runs a program", async () => {
+    await program.getByRole("textbox").fill(`console.log("by keyboard");`);
+    await program.getByRole("textbox").press("Control+Enter");
+    await program.getByRole("log").getByText("by keyboard").waitFor();
+    await program.getByRole("status").getByText("Finished.").waitFor();
   });
 
   await t.step("output and errors are shown as text", async () => {
@@ -272,6 +302,7 @@ async function checkSearches(t: Deno.TestContext, browser: Browser, site: string
       "dead letter queue": "background_jobs",
       "query workflow": "query-a-workflow",
       "awakeable": "wait-for-a-webhook",
+      "benchmarks": "benchmarks",
     };
     for (const [query, page] of Object.entries(answers)) {
       await using home = await visit(browser, site);

@@ -7,15 +7,17 @@
 import { withBase } from "vitepress";
 import { defineComponent, h, onMounted, onUnmounted, ref, shallowRef } from "vue";
 import type { RunnerMessage } from "../../runner/worker.ts";
+import { highlight } from "./edited_code.ts";
 
 const RUN_MAX_SECONDS = 30;
+const INVITATION = "You can edit this program, and run it with Ctrl+Enter. Its types are not checked here.";
 
 /** Wraps the highlighted code block in its slot. */
 export const RunnableProgram = defineComponent((_props, { slots }) => {
   const element = ref<HTMLElement>();
   const worker = shallowRef<Worker>();
   const output = ref<RunnerMessage[]>([]);
-  const status = ref("You can edit this program. Its types are not checked here.");
+  const status = ref(INVITATION);
   const isEdited = ref(false);
   const code = (): HTMLElement => element.value!.querySelector("code")!;
   let original = "";
@@ -34,8 +36,8 @@ export const RunnableProgram = defineComponent((_props, { slots }) => {
   }
 
   function run(): void {
+    stop("Running…");
     output.value = [];
-    status.value = "Running…";
     worker.value = new Worker(withBase("/runner.js"), { type: "module" });
     worker.value.onmessage = ({ data }) => receive(data);
     worker.value.onerror = (event) => {
@@ -49,8 +51,21 @@ export const RunnableProgram = defineComponent((_props, { slots }) => {
   }
 
   function reset(): void {
+    stop(INVITATION);
+    output.value = [];
     code().innerHTML = original;
     isEdited.value = false;
+  }
+
+  function onInput(): void {
+    isEdited.value = true;
+    highlight(code());
+  }
+
+  function onKeydown(event: KeyboardEvent): void {
+    if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    run();
   }
 
   onMounted(() => {
@@ -64,7 +79,7 @@ export const RunnableProgram = defineComponent((_props, { slots }) => {
   onUnmounted(() => stop(""));
 
   return () =>
-    h("div", { class: "program", ref: element, onInput: () => isEdited.value = true }, [
+    h("div", { class: ["program", { edited: isEdited.value }], ref: element, onInput, onKeydown }, [
       slots.default!(),
       h("div", { class: "controls" }, [
         h("button", {

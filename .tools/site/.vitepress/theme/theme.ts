@@ -4,11 +4,22 @@
  * @module
  */
 
-import { type Theme, useData } from "vitepress";
+import { type Theme, useRoute } from "vitepress";
 import DefaultTheme from "vitepress/theme-without-fonts";
-import { onMounted, watchEffect } from "vue";
+import { nextTick, onMounted, watch } from "vue";
 import { MermaidDiagram } from "./mermaid_diagram.ts";
 import { RunnableProgram } from "./runnable_program.ts";
+
+const NAV_BAR_PX = 64;
+
+/** Scrolls the sidebar to the current page's entry, unless that entry is visible. */
+async function showCurrentPage(): Promise<void> {
+  await nextTick(); // the entry's part unfolds first
+  const sidebar = document.querySelector(".VPSidebar");
+  const entry = sidebar?.querySelector(".is-active")?.getBoundingClientRect();
+  if (!sidebar || !entry || (entry.top > NAV_BAR_PX && entry.bottom < innerHeight)) return;
+  sidebar.scrollTop += entry.top - innerHeight / 2;
+}
 
 export const theme: Theme = {
   extends: DefaultTheme,
@@ -17,8 +28,7 @@ export const theme: Theme = {
     app.component("RunnableProgram", RunnableProgram);
   },
   setup(): void {
-    const { isDark } = useData();
-    // The API reference reads its colour scheme from this key.
-    onMounted(() => watchEffect(() => localStorage.setItem("theme", isDark.value ? "dark" : "light")));
+    const route = useRoute();
+    onMounted(() => watch(() => route.path, showCurrentPage, { immediate: true, flush: "post" }));
   },
 };
