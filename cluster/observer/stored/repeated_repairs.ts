@@ -1,6 +1,7 @@
 /**
  * Gives a true answer to a repair of workflows that is repeated at another replica. The store keeps the repeat from
- * changing a workflow again, but the repeat would take the workflows that are already changed for ones that do not match.
+ * changing a workflow again. But the repeat must also count the workflows that the first attempt has changed, although
+ * they may no longer match.
  * @module
  */
 
