@@ -29,13 +29,10 @@ export function strike(fleet: Fleet, { kind, move, share }: Mishap, caller: Run,
       return reset(fleet, caller, 1, false);
     case "lost answer":
       return reset(fleet, caller, commitMs / 2, true);
-    case "lost outcome": {
-      const { shares } = owner.storeLink;
-      const usual = shares["lost commits"];
-      shares["lost commits"] = 1;
+    case "lost outcome":
       fleet.trouble("lost commits", [owner.host], 0);
-      return queueMicrotask(() => shares["lost commits"] = usual);
-    }
+      owner.storeLink.losesThisCommit = true;
+      return;
     case "kill in flight":
       fleet.clock.schedule(commitMs / 2, () => {
         if (owner.state !== "up") return;
