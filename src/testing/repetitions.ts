@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Batch, Writes } from "../durable/store/batch.ts";
+import type { ActorWrites, Batch } from "../durable/store/batch.ts";
 import { AT_START } from "../durable/store/turn.ts";
 
 /** A kill at each point of this many rounds would take eight million commits. A daily timer stays well below it. */
@@ -27,7 +27,7 @@ export class Repetitions {
   }
 }
 
-function repetitionIn({ events, timers, run }: Writes): string | undefined {
+function repetitionIn({ events, timers, run }: ActorWrites): string | undefined {
   if (events.some(({ name }) => name === "repeated")) return "calling again()";
   const timer = timers.values().find((timer) => timer !== undefined && timer.dueAt !== AT_START);
   if (timer === undefined) return undefined;

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { systemClock } from "../../src/base/clock.ts";
-import { Gate } from "../../src/durable/actor/gate.ts";
+import { CommitGate } from "../../src/durable/actor/gate.ts";
 import { PAGE_LENGTH } from "../../src/durable/common/limits.ts";
 import type { SharedShard, SharedStore } from "../../src/durable/store/shared_store.ts";
 import type { Claim } from "../../src/durable/store/store.ts";
@@ -175,7 +175,7 @@ Deno.test("A shard claim from another PostgreSQL timeline cannot commit, confirm
 Deno.test("Turns that arrive while a commit waits for its statement join it, and a refused one fails alone", () =>
   counting(async ({ engine }, count) => {
     const { shard, claim } = (await taken(engine, 1))[0]!;
-    const gate = new Gate(shard, systemClock, claim, { committed() {}, failed() {}, closed() {} }, true);
+    const gate = new CommitGate(shard, systemClock, claim, { committed() {}, failed() {}, closed() {} }, true);
     const push = (key: string, events = [event(1)]) =>
       new Promise((resolve) => gate.push(key, turn(`kind0/${key}`, { events }), ({ kind }) => resolve(kind)));
     const later = (...args: Parameters<typeof push>) => systemClock.yield().then(() => push(...args));

@@ -129,6 +129,6 @@ Deno.test("A reply delayed by a blocked event loop does not count as a server ti
     return await waiting;
   };
   assertEquals(await blocked(pool.connect()), connection);
-  const attempt = { text: "", parameters: [], isPrepared: false, timeoutMs: pool.silenceMs };
+  const attempt = { text: "", parameters: [], isPrepared: false, timeoutMs: pool.responseTimeoutMs };
   assertEquals(await blocked(pool.run(connection, attempt)), { rows: LEASE });
 });

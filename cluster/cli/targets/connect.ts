@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Where, whereOf } from "../../../src/durable/opening/where.ts";
+import { parseStoreLocation, type StoreLocation } from "../../../src/durable/opening/store_location.ts";
 import { type Arguments, asUsage } from "../arguments.ts";
 import type { CommandContext } from "../command.ts";
 import { UsageError } from "../errors.ts";
@@ -14,7 +14,7 @@ import { openSqlite, WHERE_URL_IS } from "./sqlite.ts";
 import type { CliTarget } from "./target.ts";
 
 /** What `--db` names. */
-export type NamedDatabase = Exclude<Where, { readonly is: "memory" }>;
+export type NamedDatabase = Exclude<StoreLocation, { readonly is: "memory" }>;
 
 /** An option wins over both variables. Nothing else is tried: a change must not reach a store that nobody named. */
 export function namedTarget(
@@ -34,7 +34,7 @@ export function namedTarget(
   }
   if (/^https?:/i.test(db)) throw new UsageError("--db names a database: for the URL of an observer, use --service");
   if (db === ":memory:") throw new UsageError("A store in memory can be reached only with --service");
-  return asUsage(() => whereOf(db)) as NamedDatabase;
+  return asUsage(() => parseStoreLocation(db)) as NamedDatabase;
 }
 
 /** See {@linkcode CommandContext.connect}. */

@@ -4,10 +4,10 @@
  */
 
 import { sizeIn } from "../store/rows.ts";
-import { KnownRows } from "./known_rows.ts";
+import { RowCache } from "./row_cache.ts";
 import { RowLoader, type RowSource } from "./row_loader.ts";
 import type { RowCaches } from "./row_caches.ts";
-import { type InvocationRows, type Miss, tooManyReads } from "./invocation_rows.ts";
+import { type CacheMiss, type InvocationRows, tooManyReads } from "./invocation_rows.ts";
 
 /**
  * Loads the uncached rows that one async turn reads. The caller must call `end`. The handler may wait indefinitely
@@ -18,17 +18,17 @@ export class AwaitedRowLoader {
   readonly #entityId: string;
   readonly #loading: RowLoader;
   /** The number of loaded characters that are currently charged to the `RowBudget`. */
-  #heldLength = 0;
+  #chargedLength = 0;
   #isOver = false;
 
   constructor(source: RowSource, entityId: string) {
     this.#source = source;
     this.#entityId = entityId;
-    this.#loading = new RowLoader(source, entityId, () => this.#room());
+    this.#loading = new RowLoader(source, entityId, () => this.#waitForBudget());
   }
 
   /** Loads the missing rows into the caches. Returns an error if the turn has exceeded its load limit. */
-  async load(misses: readonly Miss[], run: InvocationRows, cache: RowCaches): Promise<RangeError | undefined> {
+  async load(misses: readonly CacheMiss[], run: InvocationRows, cache: RowCaches): Promise<RangeError | undefined> {
     try {
       for (const [name, missesOfName] of Map.groupBy(misses, ({ name }) => name)) {
         if (this.#loading.isExhausted) return tooManyReads(name);
@@ -37,17 +37,17 @@ export class AwaitedRowLoader {
       return undefined;
     } finally {
       this.#loading.end();
-      this.#count();
+      this.#chargeBudget();
     }
   }
 
   /** Releases the turn's share of the memory budget. A load in flight stops before its next page. */
   end(): void {
     this.#isOver = true;
-    this.#source.rowBudget.release(this, this.#heldLength);
+    this.#source.rowBudget.release(this, this.#chargedLength);
   }
 
-  async #loadCollection(misses: readonly Miss[], run: InvocationRows, known: KnownRows): Promise<void> {
+  async #loadCollection(misses: readonly CacheMiss[], run: InvocationRows, known: RowCache): Promise<void> {
     const first = misses[0]!;
     const keys = misses.flatMap(({ asked, keys = [] }) => asked === "size" ? [] : keys);
     await this.#loading.load({ name: first.name, asked: keys, keys, reads: 0, rows: 0 }, known);
@@ -56,20 +56,20 @@ export class AwaitedRowLoader {
     if (count === undefined) return;
     if (count.needsSize) known.size = sizeIn(await this.#source.store.collections(this.#entityId), count.name);
     // The cache holds the turn's own writes to these keys, so load their stored rows into a temporary cache.
-    const stored = new KnownRows(undefined);
+    const stored = new RowCache(undefined);
     await this.#loading.load(count, stored);
     run.correctSize(count.name, stored);
   }
 
-  #room(): Promise<void> | undefined {
+  #waitForBudget(): Promise<void> | undefined {
     if (this.#isOver) throw new Error("The turn has ended before this load");
-    this.#count();
-    return this.#source.rowBudget.roomFor(this);
+    this.#chargeBudget();
+    return this.#source.rowBudget.waitForCapacity(this);
   }
 
-  #count(): void {
+  #chargeBudget(): void {
     if (this.#isOver) return;
-    this.#source.rowBudget.hold(this.#loading.length - this.#heldLength);
-    this.#heldLength = this.#loading.length;
+    this.#source.rowBudget.hold(this.#loading.length - this.#chargedLength);
+    this.#chargedLength = this.#loading.length;
   }
 }

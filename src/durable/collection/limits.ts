@@ -19,13 +19,13 @@ export const LOADS_MAX = 1_000;
 export const REREAD_ROWS_MAX = 2_000_000;
 
 /** After this many reruns without progress, a handler is assumed to read random keys, and its turn fails. */
-export const UNSETTLED_RUNS_MAX = 20;
+export const STALLED_RUNS_MAX = 20;
 
 /**
  * How many times a cache miss throws in one invocation of a handler. A handler that keeps catching the error then gets
  * empty results.
  */
-export const STOPS_MAX = 1_000;
+export const ABORTS_MAX = 1_000;
 
 /** The number of rows to read ahead after a range, for actors that consume a collection one row per message. */
 export const READ_AHEAD_ROWS = 16;
@@ -34,16 +34,16 @@ export const READ_AHEAD_ROWS = 16;
 export const READ_AHEAD_LENGTH_MAX = 4_194_304;
 
 /** The maximum number of turns that load rows concurrently. */
-export const LOADINGS_MAX = 256;
+export const LOADING_TURNS_MAX = 256;
 
-/** The characters that a turn may load before it counts towards {@linkcode LARGE_LOADINGS_MAX}. */
+/** The characters that a turn may load before it counts towards {@linkcode LARGE_LOADING_TURNS_MAX}. */
 export const SMALL_LOAD_LENGTH = 65_536;
 
 /** The maximum number of concurrent turns that load more than {@linkcode SMALL_LOAD_LENGTH}, to bound memory. */
-export const LARGE_LOADINGS_MAX = 4;
+export const LARGE_LOADING_TURNS_MAX = 4;
 
 /** Once running async handlers hold this many characters of rows, only one at a time may load more. */
-export const HELD_ROWS_LENGTH_MAX = 33_554_432;
+export const ASYNC_ROWS_LENGTH_MAX = 33_554_432;
 
 /** The maximum size of one actor's row cache in characters, so that a large actor does not evict all others. */
 export const ACTOR_CACHE_LENGTH_MAX = 4_194_304;

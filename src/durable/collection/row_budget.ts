@@ -4,10 +4,10 @@
  */
 
 import { Semaphore } from "../../base/waiting/semaphore.ts";
-import { HELD_ROWS_LENGTH_MAX, LARGE_LOADINGS_MAX, LOADINGS_MAX } from "./limits.ts";
+import { ASYNC_ROWS_LENGTH_MAX, LARGE_LOADING_TURNS_MAX, LOADING_TURNS_MAX } from "./limits.ts";
 
 /** An actor's row cache, which the budget can evict. */
-export interface Droppable {
+export interface EvictableCache {
   /** Evicts all rows, and reports the size change to `RowBudget.resized`. */
   drop(): void;
 }
@@ -15,14 +15,14 @@ export interface Droppable {
 /** Limits the total size of the row caches, by evicting idle caches in LRU order. */
 export class RowBudget {
   /** A turn that loads rows keeps them until it ends, so the number of such turns is limited. */
-  readonly loadings: Semaphore = new Semaphore(LOADINGS_MAX);
-  readonly largeLoadings: Semaphore = new Semaphore(LARGE_LOADINGS_MAX);
+  readonly loadings: Semaphore = new Semaphore(LOADING_TURNS_MAX);
+  readonly largeLoadings: Semaphore = new Semaphore(LARGE_LOADING_TURNS_MAX);
   readonly #lengthMax: number;
-  readonly #resting: Set<Droppable> = new Set();
+  readonly #evictable: Set<EvictableCache> = new Set();
   #length = 0;
   /** The total characters of rows loaded by running async handlers. */
-  #heldLength = 0;
-  #overdrawing: object | undefined;
+  #asyncLength = 0;
+  #turnOverLimit: object | undefined;
   #released: PromiseWithResolvers<void> | undefined;
 
   constructor(lengthMax: number) {
@@ -41,40 +41,40 @@ export class RowBudget {
   }
 
   /** Pins a cache, so that it is not evicted. */
-  keep(cache: Droppable): void {
-    this.#resting.delete(cache);
+  pin(cache: EvictableCache): void {
+    this.#evictable.delete(cache);
   }
 
   /** Marks a cache as evictable. It is evicted immediately if the budget requires that. */
-  offer(cache: Droppable): void {
-    this.#resting.add(cache);
+  unpin(cache: EvictableCache): void {
+    this.#evictable.add(cache);
     this.#trim();
   }
 
   /** Records that an async turn has loaded `length` characters, which stay in memory until the turn ends. */
   hold(length: number): void {
-    this.#heldLength += length;
+    this.#asyncLength += length;
   }
 
   /** Returns undefined if `turn` may load rows, or else a promise of when to retry. One turn may exceed the limit. */
-  roomFor(turn: object): Promise<void> | undefined {
-    if (this.#heldLength <= HELD_ROWS_LENGTH_MAX || (this.#overdrawing ??= turn) === turn) return undefined;
+  waitForCapacity(turn: object): Promise<void> | undefined {
+    if (this.#asyncLength <= ASYNC_ROWS_LENGTH_MAX || (this.#turnOverLimit ??= turn) === turn) return undefined;
     return (this.#released ??= Promise.withResolvers()).promise;
   }
 
   /** Releases the `length` characters of a finished async turn, and wakes waiting turns if one can proceed. */
   release(turn: object, length: number): void {
-    this.#heldLength -= length;
-    if (this.#overdrawing === turn) this.#overdrawing = undefined;
-    else if (this.#heldLength > HELD_ROWS_LENGTH_MAX) return;
+    this.#asyncLength -= length;
+    if (this.#turnOverLimit === turn) this.#turnOverLimit = undefined;
+    else if (this.#asyncLength > ASYNC_ROWS_LENGTH_MAX) return;
     this.#released?.resolve();
     this.#released = undefined;
   }
 
   #trim(): void {
     if (!this.isExceeded) return;
-    for (const cache of this.#resting) {
-      this.#resting.delete(cache);
+    for (const cache of this.#evictable) {
+      this.#evictable.delete(cache);
       cache.drop();
       if (!this.isExceeded) return;
     }

@@ -3,12 +3,12 @@
  * @module
  */
 
-import { KnownRows } from "./known_rows.ts";
+import { RowCache } from "./row_cache.ts";
 
 /** One actor's row caches, one per collection. Those of empty collections are lazy, as many are never used. */
 export class RowCaches {
   readonly #names: readonly string[];
-  #byName: Map<string, KnownRows> | undefined;
+  #byName: Map<string, RowCache> | undefined;
 
   /** All collections are initially assumed to be empty. */
   constructor(names: readonly string[]) {
@@ -21,18 +21,18 @@ export class RowCaches {
   }
 
   /** The cache of a declared collection. */
-  get(name: string): KnownRows {
+  get(name: string): RowCache {
     let known = this.#byName?.get(name);
-    if (known === undefined) this.set(name, known = new KnownRows(0));
+    if (known === undefined) this.set(name, known = new RowCache(0));
     return known;
   }
 
-  set(name: string, known: KnownRows): void {
+  set(name: string, known: RowCache): void {
     (this.#byName ??= new Map()).set(name, known);
   }
 
   /** The caches created so far, by collection name. Collections without a cache are empty. */
-  made(): Iterable<[string, KnownRows]> {
+  entries(): Iterable<[string, RowCache]> {
     return this.#byName ?? [];
   }
 }

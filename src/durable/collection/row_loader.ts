@@ -3,11 +3,11 @@
  * @module
  */
 
-import { LOADS_ADVISED, PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
+import { LOADS_BEFORE_WARNING, PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
 import { END, NEXT } from "../store/row_keys.ts";
 import type { CollectionRow, Span } from "../store/rows.ts";
 import type { ShardStore } from "../store/store.ts";
-import type { KnownRows } from "./known_rows.ts";
+import type { RowCache } from "./row_cache.ts";
 import {
   LOADS_MAX,
   READ_AHEAD_LENGTH_MAX,
@@ -15,10 +15,10 @@ import {
   REREAD_ROWS_MAX,
   ROWS_LENGTH_MAX,
   SMALL_LOAD_LENGTH,
-  UNSETTLED_RUNS_MAX,
+  STALLED_RUNS_MAX,
 } from "./limits.ts";
 import type { RowBudget } from "./row_budget.ts";
-import { type InvocationRows, type Miss, tooManyReads } from "./invocation_rows.ts";
+import { type CacheMiss, type InvocationRows, tooManyReads } from "./invocation_rows.ts";
 
 /** Where the rows of an actor come from. */
 export interface RowSource {
@@ -32,7 +32,7 @@ export class RowLoader {
   loads = 0;
   readonly #source: RowSource;
   readonly #entityId: string;
-  readonly #room: (() => Promise<void> | undefined) | undefined;
+  readonly #waitForCapacity: (() => Promise<void> | undefined) | undefined;
   /** The number of semaphore permits held: 0, 1 (from `loadings`) or 2 (also from `largeLoadings`). */
   #permits = 0;
   /** The characters loaded so far and their limit. Both include rows that the handler does not read. */
@@ -41,15 +41,15 @@ export class RowLoader {
   /** Read-ahead stops once the total of loaded characters exceeds this value. */
   #aheadLengthMax = 0;
   #rereadRows = 0;
-  #unsettledRuns = 0;
-  #last: Miss | undefined;
-  readonly #lastOf: Map<string, Miss> = new Map();
+  #stalledRuns = 0;
+  #lastMiss: CacheMiss | undefined;
+  readonly #lastMissByCollection: Map<string, CacheMiss> = new Map();
 
   /** `room` applies backpressure: before each page, the loader awaits its result until that is undefined. */
   constructor(source: RowSource, entityId: string, room?: () => Promise<void> | undefined) {
     this.#source = source;
     this.#entityId = entityId;
-    this.#room = room;
+    this.#waitForCapacity = room;
   }
 
   /** The total size of the rows loaded so far, in characters. */
@@ -68,17 +68,17 @@ export class RowLoader {
     if (this.isExhausted) return tooManyReads(name);
     this.#lengthMax = Math.min(this.#length - length, ROWS_LENGTH_MAX) + ROWS_LENGTH_MAX;
     // After a load, the rerun should get past the read that missed. If it does not, it is reading different keys.
-    const hasStalled = reads <= (this.#last?.reads ?? 0);
-    if (hasStalled && ++this.#unsettledRuns >= UNSETTLED_RUNS_MAX) {
+    const hasStalled = reads <= (this.#lastMiss?.reads ?? 0);
+    if (hasStalled && ++this.#stalledRuns >= STALLED_RUNS_MAX) {
       return new RangeError(
         `Cannot handle "${messageType}": each run of its handler needs other keys of "${name}", as when it takes ` +
           "them from Math.random() or Date.now(). Declare the handler async and await read() or count(): " +
           "it then runs once",
       );
     }
-    this.#last = miss;
+    this.#lastMiss = miss;
     if (++this.loads <= LOADS_MAX && (this.#rereadRows += rows) <= REREAD_ROWS_MAX) {
-      const isEager = this.loads > LOADS_ADVISED && !this.#source.store.forgets;
+      const isEager = this.loads > LOADS_BEFORE_WARNING && !this.#source.store.forgets;
       this.#aheadLengthMax = isEager ? Math.min(length + READ_AHEAD_LENGTH_MAX, this.#lengthMax / 2) : 0;
       return undefined;
     }
@@ -89,11 +89,11 @@ export class RowLoader {
   }
 
   /** Loads the rows for a cache miss into `known`. Stops early at the turn's load limit. */
-  async load(miss: Miss, known: KnownRows): Promise<void> {
+  async load(miss: CacheMiss, known: RowCache): Promise<void> {
     const { name, span } = miss;
     const keys = [...new Set(miss.keys)].sort();
-    const last = this.#lastOf.get(name);
-    this.#lastOf.set(name, miss);
+    const last = this.#lastMissByCollection.get(name);
+    this.#lastMissByCollection.set(name, miss);
     // For a handler that scans a collection, read ahead twice as many rows as it has used since the last load.
     const ahead = this.#aheadLengthMax > this.#length ? 2 * Math.max(0, miss.rows - (last?.rows ?? 0)) : 0;
     if (span !== undefined) {
@@ -116,7 +116,7 @@ export class RowLoader {
   }
 
   /** Loads the rows for `keys`, which must be sorted. */
-  async loadKeys(name: string, known: KnownRows, keys: readonly string[]): Promise<void> {
+  async loadKeys(name: string, known: RowCache, keys: readonly string[]): Promise<void> {
     for (let at = 0; at < keys.length && this.#length <= this.#lengthMax;) {
       const asked = keys.slice(at, at + PAGE_ROWS);
       const { rows, isCut } = await this.#read((max) => this.#source.store.rowsAt(this.#entityId, name, asked, max));
@@ -132,7 +132,7 @@ export class RowLoader {
   }
 
   /** Loads a span, and up to `ahead` rows beyond its limit. */
-  async loadSpan(name: string, known: KnownRows, { low, high, isReverse, limit }: Span, ahead: number): Promise<void> {
+  async loadSpan(name: string, known: RowCache, { low, high, isReverse, limit }: Span, ahead: number): Promise<void> {
     for (let needed = limit; needed + ahead > 0 && low < high;) {
       const span = { low, high, isReverse, limit: Math.min(needed + ahead, PAGE_ROWS) };
       const { rows, isCut } = await this.#read((max) => this.#source.store.rowsIn(this.#entityId, name, span, max));
@@ -159,20 +159,20 @@ export class RowLoader {
         const queued = (this.#permits === 0 ? loadings : largeLoadings).acquire();
         if (queued !== undefined) await queued;
       }
-      const room = this.#room?.();
+      const room = this.#waitForCapacity?.();
       if (room === undefined) break;
       this.end();
       await room;
     }
     const lengthMax = isLarge ? PAGE_LENGTH : SMALL_LOAD_LENGTH;
     const rows = (await read(lengthMax)).map(({ key, version, text }): Required<CollectionRow> => (
-      { key: own(key), version, text: own(text) }
+      { key: copyString(key), version, text: copyString(text) }
     ));
     return { rows, isCut: rows.reduce((length, { text }) => length + text.length, 0) >= lengthMax };
   }
 }
 
 /** Copies a string. Rows are slices of one long store response, which a cached slice would keep in memory. */
-function own(text: string): string {
+function copyString(text: string): string {
   return `${text} `.slice(0, -1);
 }

@@ -11,7 +11,7 @@ import { Queue } from "../../base/data/queue.ts";
 const SLICE_MS = 20;
 
 /** The pause after a slice, as a fraction of its length. A commit or a join needs many event loop iterations. */
-const REST = { share: 0.1, maxMs: 50 } as const;
+const PAUSE = { share: 0.1, maxMs: 50 } as const;
 
 /**
  * Makes tasks, such as steps, yield to the event loop once they have used up a time slice. Tasks of one kind stay in
@@ -20,10 +20,10 @@ const REST = { share: 0.1, maxMs: 50 } as const;
 export class TimeSlices {
   #clock: Clock | undefined;
   /** The start of the current slice: when the first task of this event loop iteration started. */
-  #since: number | undefined;
+  #sliceStartedAt: number | undefined;
   /** The waiting tasks, by kind. The first kind in the map gets the next slice. */
   readonly #waiting: Map<string, Queue<() => void>> = new Map();
-  #rest: ClockTimer | undefined;
+  #pauseTimer: ClockTimer | undefined;
 
   /** Without a clock, time slicing is disabled, which suits virtual time. */
   constructor(clock: Clock | undefined) {
@@ -37,7 +37,7 @@ export class TimeSlices {
 
   /** Returns undefined if a task may start now. Otherwise the task must start as soon as the promise resolves. */
   wait(kind: string): Promise<void> | undefined {
-    if (!this.isBehind && !this.#restIfSpent()) return undefined;
+    if (!this.isBehind && !this.#pauseIfSliceUsed()) return undefined;
     const queue = this.#waiting.get(kind) ?? new Queue();
     this.#waiting.set(kind, queue);
     return new Promise((begin) => queue.push(begin));
@@ -46,22 +46,22 @@ export class TimeSlices {
   /** Releases all waiting tasks, and cancels the timer. */
   close(): void {
     this.#clock = undefined;
-    this.#rest?.cancel();
+    this.#pauseTimer?.cancel();
     this.#beginWaiting();
   }
 
   /** Starts a pause if the current time slice is used up, and returns whether it did. */
-  #restIfSpent(): boolean {
+  #pauseIfSliceUsed(): boolean {
     const clock = this.#clock;
     if (clock === undefined || isFaked(clock)) return false;
     const now = clock.now();
-    if (this.#since === undefined) {
-      this.#since = now;
-      clock.yield().then(() => this.#since = undefined);
+    if (this.#sliceStartedAt === undefined) {
+      this.#sliceStartedAt = now;
+      clock.yield().then(() => this.#sliceStartedAt = undefined);
     }
-    const usedMs = now - this.#since;
+    const usedMs = now - this.#sliceStartedAt;
     if (usedMs < SLICE_MS) return false;
-    this.#rest = clock.schedule(Math.min(usedMs * REST.share, REST.maxMs), () => {
+    this.#pauseTimer = clock.schedule(Math.min(usedMs * PAUSE.share, PAUSE.maxMs), () => {
       // The runtime may time the pause from the start of the slice, so yield once more to let socket I/O run.
       clock.yield().then(() => this.#beginWaiting());
     });
@@ -70,15 +70,15 @@ export class TimeSlices {
 
   async #beginWaiting(): Promise<void> {
     for (const [kind, queue] of this.#waiting) {
-      if (this.#restIfSpent()) return;
-      let isResting = false;
-      while (queue.length > 0 && !isResting) {
+      if (this.#pauseIfSliceUsed()) return;
+      let isPaused = false;
+      while (queue.length > 0 && !isPaused) {
         // The `await` lets the released task run before this loop continues.
         await queue.shift()!();
-        isResting = queue.length > 0 && this.#restIfSpent();
+        isPaused = queue.length > 0 && this.#pauseIfSliceUsed();
       }
       this.#waiting.delete(kind);
-      if (isResting) return void this.#waiting.set(kind, queue);
+      if (isPaused) return void this.#waiting.set(kind, queue);
     }
   }
 }

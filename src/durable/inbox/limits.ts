@@ -4,7 +4,7 @@
  */
 
 /** The timing of inbox polling. While the inbox is idle, a node polls once per heartbeat. */
-export const INBOX_PACE = {
+export const INBOX_TIMING = {
   /** The polling interval while rows are arriving. It applies until `busyForMs` after the last row. */
   busyLookMs: 40,
   busyForMs: 10_000,

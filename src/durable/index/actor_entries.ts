@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Entries } from "../actor/entity_host.ts";
+import type { ActorIndexEntries } from "../actor/entity_host.ts";
 import type { Turn } from "../store/turn.ts";
 import type { KindIndexes, OpenIndex } from "./kind_indexes.ts";
 import type { IndexWrites } from "./layout.ts";
@@ -18,8 +18,8 @@ interface IndexEntry {
   isExcused: boolean;
 }
 
-/** The entries of one loaded actor in the indexes of its kind. See {@linkcode Entries}. */
-export class ActorEntries implements Entries {
+/** The entries of one loaded actor in the indexes of its kind. See {@linkcode ActorIndexEntries}. */
+export class ActorEntries implements ActorIndexEntries {
   readonly #indexes: KindIndexes;
   readonly #key: string;
   readonly #entries: readonly IndexEntry[];

@@ -17,7 +17,7 @@ import type { EntitiesCore, EntitiesOptions, ProjectionArgs } from "../core/core
 import type { CloseDeadline } from "../host/close_deadline.ts";
 import type { Projection } from "../host/projection.ts";
 import { type OpenOptions, openParts } from "../opening/parts.ts";
-import type { Where } from "../opening/where.ts";
+import type { StoreLocation } from "../opening/store_location.ts";
 import { forgetSubclasses } from "../value/rejections.ts";
 import { withOwnClasses } from "./value_transfer.ts";
 import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "./limits.ts";
@@ -51,7 +51,7 @@ export class Generation {
   }
 
   /** Opens the system, the store, the node and the core. On failure, closes whatever was already opened. */
-  static async open(where: Where, options: OpenOptions, openCore: OpenCore): Promise<Generation> {
+  static async open(where: StoreLocation, options: OpenOptions, openCore: OpenCore): Promise<Generation> {
     if (typeof AsyncDisposableStack === "undefined") {
       throw new Error(`Cannot open entities: this runtime is too old; it needs ${RUNTIMES}, or later`);
     }

@@ -4,7 +4,7 @@
  */
 
 import { systemClock, unixMs } from "../../base/clock.ts";
-import { hasReadState, makeWith, restoreState } from "../actor/durable_actor.ts";
+import { constructWithState, hasReadState, restoreState } from "../actor/durable_actor.ts";
 import { callHook, hasHook, isHandled } from "../actor/turn/handlers.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
 import { rowName } from "../collection/invocation_rows.ts";
@@ -72,7 +72,7 @@ export function actorChecker(kind: HostedKind): CompatibilityChecker {
 /** Runs the actor's constructor and `started` hook on `state`, as loading the actor would. */
 function start(kind: HostedKind, state: object): void {
   const fresh = kind.make();
-  const actor = hasReadState(fresh) ? makeWith(state, kind.make) : fresh;
+  const actor = hasReadState(fresh) ? constructWithState(state, kind.make) : fresh;
   restoreState(actor, state);
   if (hasHook(actor, "started")) callHook(actor, "started");
 }

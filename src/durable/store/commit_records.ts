@@ -8,12 +8,12 @@
  */
 
 import type { Transaction } from "./postgres/transaction.ts";
-import type { AnsweredId } from "./turn.ts";
+import type { IdempotencyRecordId } from "./turn.ts";
 
 /** The ids of the commit record (`mark`) and the outcome row of one `transaction` step, or of its undo. */
 export interface CommitRecordRows {
-  readonly mark: AnsweredId;
-  readonly outcome: AnsweredId;
+  readonly mark: IdempotencyRecordId;
+  readonly outcome: IdempotencyRecordId;
 }
 
 /** Returns the row ids for the step with idempotency key `id` in the workflow `entityId`. */

@@ -28,14 +28,14 @@
 
 import { decodeKey } from "./row_keys.ts";
 import type { CollectionRow } from "./rows.ts";
-import type { ReleaseRow } from "./store.ts";
-import type { AnsweredRow, EventRow, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
+import type { CodeVersionRow } from "./store.ts";
+import type { EventRow, IdempotencyRecord, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
 
 /** The latest version of exports. This release reads all earlier ones. */
 export const EXPORT_VERSION = 4;
 
 /** The SQL condition that selects the collections of actors, excluding cleared (detached) ones and indexes. */
-export const IS_OF_ACTOR = "stream is not null and name not like '~%'";
+export const IS_ACTOR_COLLECTION = "stream is not null and name not like '~%'";
 
 /** Characters of two, three and four UTF-8 bytes, with which an import detects a wrong encoding conversion. */
 export const UNICODE_SAMPLE = "é€😀";
@@ -55,32 +55,34 @@ export class ExportWriter {
   }
 
   /** Formats a recorded version of a kind's code. The releases of a kind must be written oldest first. */
-  release(kind: string, { id, version, text }: ReleaseRow): string {
+  release(kind: string, { id, version, text }: CodeVersionRow): string {
     const release = `"release":${JSON.stringify(id)},"version":${version},"data":${text}`;
     return this.#orderedLine(`"kind":${JSON.stringify(kind)},${release}`);
   }
 
   state(part: "state" | "snapshot", entityId: string, { seq, version, text, missing }: StateRow): string {
     const more = missing === "" ? "" : `,"missing":${missing}`;
-    return this.#line(`${about(entityId)},"${part}":${text || "null"},"seq":${seq},"version":${version}${more}`);
+    return this.#line(
+      `${kindAndKeyFields(entityId)},"${part}":${text || "null"},"seq":${seq},"version":${version}${more}`,
+    );
   }
 
   /** Formats the reply stored for an idempotency key. The notes of crashes share that table, and are left out. */
-  answered(entityId: string, { id, content, answer, at, until }: AnsweredRow): string {
+  answered(entityId: string, { id, content, answer, at, until }: IdempotencyRecord): string {
     if (entityId.startsWith("cinema.shard/") && id === "crashes" && content === "") return "";
     const key = `"answered":${JSON.stringify(id)},"content":${JSON.stringify(content)}`;
-    return this.#line(`${about(entityId)},${key},"answer":${answer},"at":${at},"until":${until}`);
+    return this.#line(`${kindAndKeyFields(entityId)},${key},"answer":${answer},"at":${at},"until":${until}`);
   }
 
   timer(entityId: string, { name, dueAt, text, version, tries }: TimerRow): string {
     const timer = `"timer":${JSON.stringify(name)},"dueAt":${dueAt},"message":${text}`;
-    return this.#line(`${about(entityId)},${timer}${optional({ version, tries })}`);
+    return this.#line(`${kindAndKeyFields(entityId)},${timer}${optional({ version, tries })}`);
   }
 
   /** Formats an event. Projections receive events in line order, so write each actor's events in `seq` order. */
   event(entityId: string, { name, seq, at, version, text }: EventRow): string {
     const event = `"event":${JSON.stringify(name)},"seq":${seq},"at":${at},"version":${version}`;
-    return this.#orderedLine(`${about(entityId)},${event},"data":${text}`);
+    return this.#orderedLine(`${kindAndKeyFields(entityId)},${event},"data":${text}`);
   }
 
   /** Formats a projection's cursor: the projection has processed exactly the events before this line. */
@@ -91,18 +93,20 @@ export class ExportWriter {
   /** A message between actors. Messages are delivered in the order of their lines. */
   tell({ target, text, version, tries, at }: Omit<TellRow, keyof TellId>, isViaInbox = false): string {
     const via = isViaInbox ? ',"via":"inbox"' : "";
-    return this.#orderedLine(`${about(target)},"tell":${text}${optional({ version, tries, at })}${via}`);
+    return this.#orderedLine(`${kindAndKeyFields(target)},"tell":${text}${optional({ version, tries, at })}${via}`);
   }
 
   /** A row of the inbox. Rows are delivered in the order of their lines. */
   inbox(entityId: string, verb: string, text: string, idempotencyKey: string | null): string {
     const key = idempotencyKey === null ? "" : `,"idempotencyKey":${JSON.stringify(idempotencyKey)}`;
-    return this.#orderedLine(`${about(entityId)},"inbox":${JSON.stringify(verb)},"text":${JSON.stringify(text)}${key}`);
+    return this.#orderedLine(
+      `${kindAndKeyFields(entityId)},"inbox":${JSON.stringify(verb)},"text":${JSON.stringify(text)}${key}`,
+    );
   }
 
   row(entityId: string, collection: string, { key, version, text }: CollectionRow): string {
     const place = `"collection":${JSON.stringify(collection)},"row":${JSON.stringify(decodeKey(key))}`;
-    return this.#line(`${about(entityId)},${place},"value":${text},"version":${version}`);
+    return this.#line(`${kindAndKeyFields(entityId)},${place},"value":${text},"version":${version}`);
   }
 
   /** Formats the last line, which holds the line count. */
@@ -121,7 +125,7 @@ export class ExportWriter {
 }
 
 /** Formats the `kind` and `key` fields. Avoids `kindOf` and `keyOf` to keep their module out of the SQLite worker. */
-function about(entityId: string): string {
+function kindAndKeyFields(entityId: string): string {
   const slash = entityId.indexOf("/");
   return `"kind":${JSON.stringify(entityId.slice(0, slash))},"key":${JSON.stringify(entityId.slice(slash + 1))}`;
 }

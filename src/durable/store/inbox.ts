@@ -10,7 +10,7 @@ export const INBOX_KIND = "cinema.inbox";
 export const VERBS = ["start", "tell", "cancel"] as const;
 
 /** A request added to the inbox: a workflow start, a message or a cancellation. */
-export interface Posted {
+export interface InboxRequest {
   readonly verb: typeof VERBS[number];
   readonly kind: string;
   readonly key: string;
@@ -21,7 +21,7 @@ export interface Posted {
 }
 
 /** An inbox row that is waiting to be forwarded. */
-export interface InboxRow extends Posted {
+export interface InboxRow extends InboxRequest {
   /** Identifies the row by its id and timestamp, because a sequence may reuse ids after a database restore. */
   readonly mark: string;
 }
@@ -43,5 +43,5 @@ export interface Inbox {
   /** Deletes the rows that the forwarder's stored state lists as forwarded, and reads up to `limit` more. */
   page(kind: string, limit: number): Promise<InboxPage>;
   /** Frees the idempotency key of a rejected row, if it has one, for reuse. */
-  forgetKey(row: Posted): Promise<void>;
+  forgetKey(row: InboxRequest): Promise<void>;
 }

@@ -74,7 +74,7 @@ function columnsOf(fields: LineFields, counts: RowCounts): RowColumns {
   if (fields.has("snapshot")) return stateColumns(fields, entityId, "snapshot");
   if (fields.has("collection")) return collectionColumns(fields, entityId);
   if (fields.has("event")) return eventColumns(fields, entityId, counts);
-  if (fields.has("answered")) return answerColumns(fields, entityId);
+  if (fields.has("answered")) return idempotencyColumns(fields, entityId);
   return messageColumns(fields, entityId, counts);
 }
 
@@ -117,7 +117,7 @@ function eventColumns(fields: LineFields, entityId: string, counts: RowCounts): 
   };
 }
 
-function answerColumns(fields: LineFields, entityId: string): RowColumns {
+function idempotencyColumns(fields: LineFields, entityId: string): RowColumns {
   const name = fields.string("answered", NAME_LENGTH_MAX);
   const content = fields.string("content", NAME_LENGTH_MAX);
   const at = fields.integer("at");

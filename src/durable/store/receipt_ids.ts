@@ -26,6 +26,6 @@ export function isRequestId(id: string): boolean {
  * Returns the stream in which an actor's answer is stored. A receipt has a stream of its own. In the actor's stream, it
  * would keep the actor's key after an erasure, and block an import of that actor.
  */
-export function answerStreamOf(entityId: string, id: string): string {
+export function recordEntityIdOf(entityId: string, id: string): string {
   return id.startsWith(REPAIR_ID) || isRequestId(id) ? entityIdOf(kindOf(entityId), id) : entityId;
 }

@@ -16,7 +16,7 @@ import { isFields } from "./storable.ts";
 export type IsRestored = (parent: object, name: string) => boolean;
 
 /** The library's own getters that merely wrap a value. Storing that value loses nothing, so they get no warning. */
-export const holdingGetters: WeakSet<object> = new WeakSet();
+export const wrapperGetters: WeakSet<object> = new WeakSet();
 
 /** Caps the number of warnings, because field names can come from data and so be unbounded. */
 const WARNINGS_MAX = 20;
@@ -24,18 +24,18 @@ const WARNINGS_MAX = 20;
 /** Looks up a property's getter. Unlike `Object.getOwnPropertyDescriptor`, it allocates nothing. */
 const getterOf: (this: object, name: string) => object | undefined = Reflect.get(Object.prototype, "__lookupGetter__");
 
-function isDue(name: string | symbol): boolean {
+function needsWarning(name: string | symbol): boolean {
   const names = warnedOf("lost-field");
   return names === undefined || (names.size < WARNINGS_MAX && !names.has(String(name)));
 }
 
 function warn(name: string | symbol, text: string): void {
-  if (isDue(name)) warnOnce("lost-field", String(name), text);
+  if (needsWarning(name)) warnOnce("lost-field", String(name), text);
 }
 
 /** Warns, once per getter name, that a getter is stored as a plain value. `what` describes the state or row. */
 export function warnOfGetter(path: Path, getter: object, what: string): void {
-  if (holdingGetters.has(getter)) return;
+  if (wrapperGetters.has(getter)) return;
   warn(
     String(path.at(-1)),
     `The getter ${pathText(path)} in ${what} is stored as its current value, and is not computed again after it is ` +
@@ -48,9 +48,9 @@ export function hasLostField(part: object, isRestored: IsRestored): boolean {
   if (!isFields(part)) return false;
   for (const name in part) {
     if (getterOf.call(part, name) === undefined) continue;
-    if (Object.hasOwn(part, name) && isDue(name) && !isRestored(part, name)) return true;
+    if (Object.hasOwn(part, name) && needsWarning(name) && !isRestored(part, name)) return true;
   }
-  return symbolsOf(part).some(isDue);
+  return symbolsOf(part).some(needsWarning);
 }
 
 /**

@@ -15,7 +15,7 @@ const ESCAPE_LENGTH = 6;
 const PART_LENGTH = 32;
 
 /** The remaining size budget of the value being copied, in characters of JSON. */
-interface Room {
+interface SizeBudget {
   length: number;
 }
 
@@ -28,22 +28,22 @@ export function plainCopyOf<T>(value: T): T | undefined {
 }
 
 /** Whether a value is a string, a boolean, or a number that JSON brings back unchanged. */
-export function isKept(value: unknown): boolean {
+export function isJsonPrimitive(value: unknown): boolean {
   return typeof value === "string" || typeof value === "boolean" || (Number.isFinite(value) && !Object.is(value, -0));
 }
 
-function copyPart(value: unknown, room: Room, level: number): unknown {
-  room.length -= typeof value === "string" ? PART_LENGTH + value.length * ESCAPE_LENGTH : PART_LENGTH;
-  if (room.length < 0) return undefined;
-  if (value === null || isKept(value)) return value;
+function copyPart(value: unknown, budget: SizeBudget, level: number): unknown {
+  budget.length -= typeof value === "string" ? PART_LENGTH + value.length * ESCAPE_LENGTH : PART_LENGTH;
+  if (budget.length < 0) return undefined;
+  if (value === null || isJsonPrimitive(value)) return value;
   if (typeof value !== "object") return value === 0 ? 0 : undefined;
   if (level === LEVELS_COPIED || "toJSON" in value) return undefined;
   const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === Object.prototype && !Array.isArray(value)) return copyFields(value, room, level + 1);
-  return prototype === Array.prototype && Array.isArray(value) ? copyItems(value, room, level + 1) : undefined;
+  if (prototype === Object.prototype && !Array.isArray(value)) return copyFields(value, budget, level + 1);
+  return prototype === Array.prototype && Array.isArray(value) ? copyItems(value, budget, level + 1) : undefined;
 }
 
-function copyFields(fields: object, room: Room, level: number): object | undefined {
+function copyFields(fields: object, budget: SizeBudget, level: number): object | undefined {
   if (Object.getOwnPropertySymbols(fields).length > 0) return undefined;
   // Spreading copies an own `__proto__` key as an own property, so no assignment below can set the prototype.
   const copy: Record<string, unknown> = { ...fields };
@@ -55,18 +55,18 @@ function copyFields(fields: object, room: Room, level: number): object | undefin
       delete copy[name];
       continue;
     }
-    room.length -= name.length * ESCAPE_LENGTH;
-    const part = copyPart(field, room, level);
+    budget.length -= name.length * ESCAPE_LENGTH;
+    const part = copyPart(field, budget, level);
     if (part === undefined) return undefined;
     if (!Object.is(part, field)) copy[name] = part;
   }
   return copy;
 }
 
-function copyItems(items: readonly unknown[], room: Room, level: number): unknown[] | undefined {
+function copyItems(items: readonly unknown[], budget: SizeBudget, level: number): unknown[] | undefined {
   const copy: unknown[] = [];
   for (let at = 0; at < items.length; at++) {
-    const part = copyPart(items[at], room, level);
+    const part = copyPart(items[at], budget, level);
     if (part === undefined) return undefined;
     copy.push(part);
   }

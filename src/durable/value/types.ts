@@ -17,7 +17,7 @@ export function typeOf(value: unknown): string {
 }
 
 /** Whether two types differ. `null` and an absent field fit every type, because any field may be optional. */
-export function areOtherTypes(a: string, b: string): boolean {
+export function areIncompatibleTypes(a: string, b: string): boolean {
   return a !== b && !fitsAll(a) && !fitsAll(b);
 }
 

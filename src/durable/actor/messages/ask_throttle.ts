@@ -15,14 +15,14 @@ import type { PendingAsk } from "../../../runtime/sending/ask.ts";
 import { Semaphore } from "../../../base/waiting/semaphore.ts";
 import { YIELD_AFTER_MS } from "../../../base/limits.ts";
 import { OVERLOAD } from "../../common/limits.ts";
-import type { Gate } from "../gate.ts";
+import type { CommitGate } from "../gate.ts";
 import { COMMITS_AHEAD_MIN } from "../limits.ts";
 import { CommitQueue } from "./commit_queue.ts";
 import { AskOverload } from "./overload.ts";
 
 /** A message whose handler is about to be called. */
 export interface HandlerCall {
-  readonly gate: Gate;
+  readonly gate: CommitGate;
   readonly entityId: string;
   /** Identifies the handler among those of all kinds. */
   readonly handler: string;
@@ -35,7 +35,7 @@ export class AskThrottle {
   readonly #clock: Clock;
   readonly #refuse: (ask: PendingAsk) => void;
   readonly #overload: AskOverload = new AskOverload();
-  readonly #commitQueues: WeakMap<Gate, CommitQueue> = new WeakMap();
+  readonly #commitQueues: WeakMap<CommitGate, CommitQueue> = new WeakMap();
   readonly #cpu: Semaphore = new Semaphore(1);
   /** The handlers that have changed something. The others need not wait for the store. */
   readonly #writers: Set<string> = new Set();
@@ -72,7 +72,7 @@ export class AskThrottle {
     if (ask?.isDone) return undefined;
     const mayRefuse = ask !== undefined && ask.timeoutMs * OVERLOAD.nearly <= this.#timeoutMs;
     if (mayRefuse) return this.#runOrRefuse(ask, call);
-    await this.#takeCpu();
+    await this.#acquireCpu();
     try {
       return call.handle();
     } finally {
@@ -85,9 +85,9 @@ export class AskThrottle {
     let since = this.#clock.now() - earlierMs;
     if (this.#waiting++ === 0 && earlierMs === 0) this.#overload.foundEmpty(ask);
     const queue = this.#writers.has(call.handler) ? this.#queueOf(call.gate) : undefined;
-    const isAtFront = await queue?.enter(ask, this.#storingMs(ask, call.gate));
+    const isAtFront = await queue?.enter(ask, this.#commitBudgetMs(ask, call.gate));
     since = Math.max(since, queue?.waitedForOthersUntil(ask.to) ?? since);
-    await this.#takeCpu();
+    await this.#acquireCpu();
     this.#waiting--;
     try {
       if (this.#clock.now() - since > OVERLOAD.allowedWait * ask.timeoutMs) this.#refuseIfOverloaded(ask, call.gate);
@@ -100,21 +100,21 @@ export class AskThrottle {
   }
 
   /** How long the turn of an ask may take to be stored. */
-  #storingMs(ask: PendingAsk, { pace }: Gate): number {
-    this.#quickestMs = Math.min(this.#quickestMs, pace.quickestMs);
+  #commitBudgetMs(ask: PendingAsk, { commitSpeed }: CommitGate): number {
+    this.#quickestMs = Math.min(this.#quickestMs, commitSpeed.quickestMs);
     // The budget grows over time, or a store that is slow regardless of batch size would stay throttled forever.
     const share = OVERLOAD.storing + OVERLOAD.storingGrowth * (this.#clock.now() - this.#timedOutAt) / this.#timeoutMs;
     return Math.max(share * ask.timeoutMs, Math.min(COMMITS_AHEAD_MIN * this.#quickestMs, ask.timeoutMs));
   }
 
-  #queueOf(gate: Gate): CommitQueue {
+  #queueOf(gate: CommitGate): CommitQueue {
     let queue = this.#commitQueues.get(gate);
     if (queue === undefined) this.#commitQueues.set(gate, queue = new CommitQueue(gate, this.#clock));
     return queue;
   }
 
   /** The scheduler does not see handlers that are called after a wait, so this yields to the event loop itself. */
-  async #takeCpu(): Promise<void> {
+  async #acquireCpu(): Promise<void> {
     await this.#cpu.acquire();
     if (this.#clock.now() - this.#yieldedAt < YIELD_AFTER_MS) return;
     await this.#clock.yield();
@@ -122,9 +122,9 @@ export class AskThrottle {
   }
 
   /** Refuses an ask that these queues have delayed, if they are overloaded. */
-  #refuseIfOverloaded(ask: PendingAsk, gate: Gate): void {
+  #refuseIfOverloaded(ask: PendingAsk, gate: CommitGate): void {
     this.#delayedAt = this.#clock.now();
-    if (gate.pace.sustainedMs > OVERLOAD.blamedWait * this.#timeoutMs) this.#overload.confirm(ask);
+    if (gate.commitSpeed.sustainedMs > OVERLOAD.blamedWait * this.#timeoutMs) this.#overload.confirm(ask);
     if (this.#overload.isOverdue(ask)) this.#refuse(ask);
     else this.#overload.serve(ask);
   }

@@ -9,24 +9,24 @@ import type { PendingAsk } from "../../../runtime/sending/ask.ts";
 import { waitAtMost } from "../../../base/waiting/delay.ts";
 import { Semaphore } from "../../../base/waiting/semaphore.ts";
 import { OVERLOAD } from "../../common/limits.ts";
-import type { Gate } from "../gate.ts";
+import type { CommitGate } from "../gate.ts";
 
 /**
  * The asks that wait for the commits of one shard. They pass one by one, while the turns ahead of them can be stored in
  * time.
  */
 export class CommitQueue {
-  readonly #gate: Gate;
+  readonly #gate: CommitGate;
   readonly #clock: Clock;
   readonly #front: Semaphore = new Semaphore(1);
   /** The number of admitted async handlers whose turns have not reached the gate yet. */
-  #expected = 0;
+  #expectedTurns = 0;
   /** When a wait for capacity last ended, and how many turns per waiting actor were available then. */
-  #opening = { at: -Infinity, turnsEach: 0 };
+  #lastAdmission = { at: -Infinity, turnsEach: 0 };
   /** Wakes the ask at the front of the queue to check the capacity again. */
   #wake: (() => void) | undefined;
 
-  constructor(gate: Gate, clock: Clock) {
+  constructor(gate: CommitGate, clock: Clock) {
     this.#gate = gate;
     this.#clock = clock;
   }
@@ -35,25 +35,25 @@ export class CommitQueue {
    * Waits until the turn of an ask could be stored within `storingMs`, or the ask has failed. If it resolves with
    * true, the ask is at the front, and must `leave`.
    */
-  async enter(ask: PendingAsk, storingMs: number): Promise<boolean> {
+  async enter(ask: PendingAsk, commitBudgetMs: number): Promise<boolean> {
     const waiter = this.#front.enter();
     const failed = new Promise<void>((resolve) => ask.onFailure(resolve));
     if (waiter !== undefined) {
       await Promise.race([waiter.granted, failed]);
       if (this.#front.leave(waiter)) return false;
     }
-    while (!ask.isDone && this.#room(storingMs) < 1) {
+    while (!ask.isDone && this.#freeCapacity(commitBudgetMs) < 1) {
       const woken = new Promise<void>((resolve) => this.#wake = resolve);
       this.#gate.onProgress = this.#wake;
       await Promise.race([woken, failed]);
-      this.#opening = { at: this.#clock.now(), turnsEach: this.#room(storingMs) / this.#front.size };
+      this.#lastAdmission = { at: this.#clock.now(), turnsEach: this.#freeCapacity(commitBudgetMs) / this.#front.size };
     }
     return true;
   }
 
   /** When the last wait for capacity ended, if the actor is within its fair share and so did not cause the wait. */
   waitedForOthersUntil({ queued, isAwaited }: Cell): number | undefined {
-    return !isAwaited && queued + 1 <= this.#opening.turnsEach ? this.#opening.at : undefined;
+    return !isAwaited && queued + 1 <= this.#lastAdmission.turnsEach ? this.#lastAdmission.at : undefined;
   }
 
   /** Lets the next ask come to the front. */
@@ -63,19 +63,19 @@ export class CommitQueue {
 
   /** Reserves capacity for an async handler's turn, but only briefly: the handler may await an ask in this queue. */
   async expect(ask: PendingAsk, handled: Promise<unknown>): Promise<void> {
-    this.#expected++;
+    this.#expectedTurns++;
     await waitAtMost(this.#clock, OVERLOAD.allowedWait * ask.timeoutMs, handled);
-    this.#expected--;
+    this.#expectedTurns--;
     this.#wake?.();
   }
 
   /** How many more turns could be stored within `storingMs`. */
-  #room(storingMs: number): number {
-    const { waiting, pace, closed } = this.#gate;
+  #freeCapacity(commitBudgetMs: number): number {
+    const { waiting, commitSpeed, closed } = this.#gate;
     // The asks of a closed gate go on to the next owner, or fail.
     if (closed !== undefined) return Infinity;
     // A newly claimed shard may still be overloaded, so it measures its commit speed with a single turn first.
-    const turns = pace.quickestMs === Infinity ? 1 : storingMs / pace.msPerTurn(this.#clock.now());
-    return Math.max(1, turns) - waiting - this.#expected;
+    const turns = commitSpeed.quickestMs === Infinity ? 1 : commitBudgetMs / commitSpeed.msPerTurn(this.#clock.now());
+    return Math.max(1, turns) - waiting - this.#expectedTurns;
   }
 }

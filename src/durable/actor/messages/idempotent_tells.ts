@@ -5,9 +5,9 @@
  */
 
 import type { AnyMessage } from "../../../message.ts";
-import { ANSWER_KEPT_MS } from "../../common/limits.ts";
+import { IDEMPOTENCY_RETENTION_MS } from "../../common/limits.ts";
 import type { TellRow } from "../../store/turn.ts";
-import { contentHash } from "./answers.ts";
+import { contentHash } from "./turn_result.ts";
 import type { TellKey } from "./delivery.ts";
 
 /**
@@ -17,10 +17,10 @@ import type { TellKey } from "./delivery.ts";
 export const IDEMPOTENT_TELL_VERSION = 900_000_000;
 
 /** The field that is added to the stored message. */
-const FIELD = "~key";
+const KEY_FIELD = "~key";
 
 /** The value of a tell's `~key` field. This is a stored format, so its fields must not change. */
-export interface StoredKey {
+export interface StoredTellKey {
   /** The id of the answer. */
   readonly id: string;
   /** The version of the message. */
@@ -30,18 +30,20 @@ export interface StoredKey {
 }
 
 /** The tell for an encoded message with a key. */
-export function idempotentTell(text: string, key: StoredKey): Required<Pick<TellRow, "text" | "version">> {
+export function idempotentTell(text: string, key: StoredTellKey): Required<Pick<TellRow, "text" | "version">> {
   return {
-    text: `${text.slice(0, text.lastIndexOf("}"))},"${FIELD}":${JSON.stringify(key)}}`,
+    text: `${text.slice(0, text.lastIndexOf("}"))},"${KEY_FIELD}":${JSON.stringify(key)}}`,
     version: IDEMPOTENT_TELL_VERSION,
   };
 }
 
 /** The parts of a tell whose row has {@linkcode IDEMPOTENT_TELL_VERSION}. */
 export function readIdempotentTell(stored: AnyMessage): { message: AnyMessage; version: number; key: TellKey } {
-  const { [FIELD]: { id, version, isForWorkflow }, ...message } = stored as AnyMessage & { [FIELD]: StoredKey };
+  const { [KEY_FIELD]: { id, version, isForWorkflow }, ...message } = stored as AnyMessage & {
+    [KEY_FIELD]: StoredTellKey;
+  };
   const direct = isForWorkflow ? { ...message, type: "deliver" } : message;
   // A direct message to a workflow counts as the same one with and without the option `early`.
   const content = contentHash(isForWorkflow ? { ...direct, early: true } : direct);
-  return { message, version, key: { id, content, keptMs: ANSWER_KEPT_MS, direct } };
+  return { message, version, key: { id, content, keptMs: IDEMPOTENCY_RETENTION_MS, direct } };
 }

@@ -11,7 +11,7 @@ import type { EntityHost } from "../entity_host.ts";
 import { notStoredError } from "../turn/turn_errors.ts";
 
 /** A message, with the reply that its sender waits for. */
-export interface Unanswered {
+export interface PendingMessage {
   readonly received: AnyMessage | Delivery;
   readonly late: LateReply<unknown>;
 }
@@ -28,7 +28,7 @@ export class SelfReminder {
 }
 
 /** Gives an error to the sender of a message, and reports it if the sender waits for no reply. */
-export function reject(host: EntityHost, entityId: string, { late, received }: Unanswered, error: unknown): void {
+export function reject(host: EntityHost, entityId: string, { late, received }: PendingMessage, error: unknown): void {
   if (isUnawaited(received)) host.dropped(entityId, "doSend", received, error);
   late.reject(error);
 }
@@ -42,10 +42,10 @@ export class MessageStash {
   readonly #host: EntityHost;
   readonly #entityId: string;
   readonly #handle: (received: AnyMessage | Delivery) => unknown;
-  #rolledBack: Unanswered[] | undefined;
-  #deferred: Unanswered[] | undefined;
+  #rolledBack: PendingMessage[] | undefined;
+  #deferred: PendingMessage[] | undefined;
   #forwarded: Set<Promise<unknown>> | undefined;
-  #redoing: Unanswered | undefined;
+  #redoing: PendingMessage | undefined;
 
   /** `handle` handles a message as if it came from the mailbox. */
   constructor(host: EntityHost, entityId: string, handle: (received: AnyMessage | Delivery) => unknown) {
@@ -75,13 +75,13 @@ export class MessageStash {
   }
 
   /** Queues a message to be handled again before any other. */
-  rollBack(message: Unanswered): void {
+  rollBack(message: PendingMessage): void {
     this.#redoSoon().push(message);
   }
 
   /** Defers messages until `ready` resolves. If it rejects, they are refused. */
   deferUntil(ready: Promise<void>): void {
-    const deferred: Unanswered[] = this.#deferred = [];
+    const deferred: PendingMessage[] = this.#deferred = [];
     ready.then(() => this.#deferred === deferred && this.#redoSoon(), (cause) => {
       // While the shard closes, the actor handles its deferred messages as it stops.
       if (this.#deferred !== deferred || this.#host.isClosing) return;
@@ -90,12 +90,12 @@ export class MessageStash {
     });
   }
 
-  defer(message: Unanswered): void {
+  defer(message: PendingMessage): void {
     this.#deferred!.push(message);
   }
 
   /** Rejects a message with an error that says it had no effect. */
-  refuse(message: Unanswered, cause: unknown): void {
+  refuse(message: PendingMessage, cause: unknown): void {
     const error = notStoredError(this.#entityId, message.received, { kind: "refused", cause });
     reject(this.#host, this.#entityId, message, error);
   }
@@ -106,13 +106,13 @@ export class MessageStash {
   }
 
   /** Sends a message to the actor's successor, on this node or another. */
-  forward(message: Unanswered): void {
+  forward(message: PendingMessage): void {
     const { late, received } = message;
     const forwarded = this.#forwarded ??= new Set();
-    const answered = this.#host.again(this.#entityId, received, late.signal)
+    const replied = this.#host.redeliver(this.#entityId, received, late.signal)
       .then((reply) => late.resolve(reply), (error) => reject(this.#host, this.#entityId, message, error))
-      .finally(() => forwarded.delete(answered));
-    forwarded.add(answered);
+      .finally(() => forwarded.delete(replied));
+    forwarded.add(replied);
   }
 
   /** Handles the rolled-back and deferred messages. A nested call first handles those that are rolled back again. */
@@ -136,7 +136,7 @@ export class MessageStash {
    * Answers all messages, because the actor is stopping. If its shard `isClosing`, no successor can take them. Calls
    * `onlyRelays` if its successor has the rest, and only their replies remain to be passed back.
    */
-  async finish(isClosing: boolean, onlyRelays: () => void): Promise<void> {
+  async finish(isClosing: boolean, onOnlyRelaying: () => void): Promise<void> {
     while (this.isDue || this.isDeferring) {
       if (isClosing) await this.redo();
       // A successor may be running already, and only one instance may write.
@@ -144,19 +144,19 @@ export class MessageStash {
       await this.#host.gate.idle();
     }
     if (!this.#forwarded?.size) return;
-    const answered = Promise.allSettled(this.#forwarded);
-    await Promise.race([answered, this.#host.passOn(this.#entityId).then(onlyRelays)]);
-    await answered;
+    const replied = Promise.allSettled(this.#forwarded);
+    await Promise.race([replied, this.#host.awaitRedeliveries(this.#entityId).then(onOnlyRelaying)]);
+    await replied;
   }
 
   /** Wakes the actor, so that it calls `redo`. Returns the rolled-back messages, to add to. */
-  #redoSoon(): Unanswered[] {
+  #redoSoon(): PendingMessage[] {
     if (this.#rolledBack !== undefined) return this.#rolledBack;
     this.#host.notify(this.#entityId, new SelfReminder("~redo"));
     return this.#rolledBack = [];
   }
 
-  #takeAll(): Unanswered[] {
+  #takeAll(): PendingMessage[] {
     const taken = [...this.#rolledBack ?? [], ...this.#deferred ?? []];
     this.#rolledBack = this.#deferred = undefined;
     return taken;

@@ -24,7 +24,7 @@ export interface Ended<R> {
 }
 
 /** Converts a workflow's reply to a message for the handler, with its version. Returns `undefined` for other tells. */
-export type ReplyReader = (told: AnyMessage) => { readonly message: AnyMessage; readonly version: number } | undefined;
+export type ReplyReader = (tell: AnyMessage) => { readonly message: AnyMessage; readonly version: number } | undefined;
 
 /** Builds the stored note. It records the current message version, so that later migrations apply to the reply. */
 export function replyNote(type: string, version: number): string {

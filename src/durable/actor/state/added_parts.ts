@@ -4,23 +4,23 @@
  */
 
 import { checkArray } from "../../../values/array_fields.ts";
-import { isKept } from "../../value/plain_copy.ts";
+import { isJsonPrimitive } from "../../value/plain_copy.ts";
 import { hasTags } from "../../value/storable.ts";
 import { SCANNED_LENGTH_MAX } from "../limits.ts";
 
 /** The objects of a state, in the order of a walk through it. None is listed twice. */
-export type Parts = readonly object[];
+export type StateObjects = readonly object[];
 
 /** Up to this many objects, looking for each in a list is faster than making a set of the list. */
-const FEW = 16;
+const LINEAR_SEARCH_MAX = 16;
 
 /** The objects that were parsed from the text of a state, if that is large and plain. They have no getters. */
-export function parsedParts(fields: object, text: string): Parts | undefined {
+export function parsedParts(fields: object, text: string): StateObjects | undefined {
   return text.length > SCANNED_LENGTH_MAX && !hasTags(text) ? addParts(fields, []) : undefined;
 }
 
 // These walks use for-in, because it allocates nothing.
-function addParts(parent: object, parts: object[]): Parts {
+function addParts(parent: object, parts: object[]): StateObjects {
   if (Array.isArray(parent)) { for (const item of parent) addPart(item, parts); }
   else {
     for (const name in parent) {
@@ -37,12 +37,12 @@ function addPart(part: unknown, parts: object[]): void {
 }
 
 /** Whether a state has the same objects as before, in the same order, and otherwise only values that JSON keeps. */
-export function hasSameParts(state: object, before: Parts): boolean {
+export function hasSameParts(state: object, before: StateObjects): boolean {
   return skipParts(state, before, 0) === before.length;
 }
 
 /** The position after the objects in `parent`, which begin at `at`; -1 if they differ. */
-function skipParts(parent: object, parts: Parts, at: number): number {
+function skipParts(parent: object, parts: StateObjects, at: number): number {
   if (Array.isArray(parent)) {
     checkArray(parent);
     for (const item of parent) if ((at = skipPart(item, parts, at)) < 0) return -1;
@@ -52,8 +52,8 @@ function skipParts(parent: object, parts: Parts, at: number): number {
   return at;
 }
 
-function skipPart(part: unknown, parts: Parts, at: number): number {
-  if (typeof part !== "object") return isKept(part) ? at : -1;
+function skipPart(part: unknown, parts: StateObjects, at: number): number {
+  if (typeof part !== "object") return isJsonPrimitive(part) ? at : -1;
   if (part === null) return at;
   return part === parts[at] ? skipParts(part, parts, at + 1) : -1;
 }
@@ -62,18 +62,18 @@ function skipPart(part: unknown, parts: Parts, at: number): number {
  * The objects of `now` that are not among those `before`, and perhaps a few that have only moved. Returns undefined if
  * `now` has an object twice.
  */
-export function addedParts(before: Parts, now: readonly object[]): Parts | undefined {
+export function addedParts(before: StateObjects, now: readonly object[]): StateObjects | undefined {
   const unmatched: object[] = [];
   let at = 0;
   for (const part of now) {
     const found = before[at] === part ? at : before.indexOf(part, at);
     if (found >= 0) at = found + 1;
-    else if (unmatched.push(part) > FEW) return manyAddedParts(before, now);
+    else if (unmatched.push(part) > LINEAR_SEARCH_MAX) return manyAddedParts(before, now);
   }
   return unmatched.every((part) => now.indexOf(part) === now.lastIndexOf(part)) ? unmatched : undefined;
 }
 
-function manyAddedParts(before: Parts, now: readonly object[]): Parts | undefined {
+function manyAddedParts(before: StateObjects, now: readonly object[]): StateObjects | undefined {
   const added = new Set(now);
   if (added.size < now.length) return undefined;
   for (const part of before) added.delete(part);

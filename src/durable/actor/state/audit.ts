@@ -66,7 +66,7 @@ export class EventAudit {
 }
 
 /** The objects at the top of a state that an actor saw when it started. Its fields may still refer to them. */
-export class SeenParts {
+export class StartupObjects {
   /** The objects by field name. `content` records an object's contents when it was first found detached. */
   readonly #parts: Map<string, { readonly part: object; content?: readonly unknown[] }> = new Map();
 

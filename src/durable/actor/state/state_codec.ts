@@ -16,11 +16,11 @@ import { VALUE_LENGTH_MAX } from "../../common/limits.ts";
 import { warnOfGetter, warnOfLostFields } from "../../value/lost_fields.ts";
 import { type Path, pathText, setAt, setField, valueAt } from "../../value/paths.ts";
 import { checkLength, type Fields, hasTags, isFields, lossError, storeError } from "../../value/storable.ts";
-import type { Parts } from "./added_parts.ts";
+import type { StateObjects } from "./added_parts.ts";
 import type { Outline } from "./outline.ts";
 
 /** How the objects of a state are linked, beyond what its JSON shows. */
-export interface Links {
+export interface ObjectLinks {
   /** Pairs of places that hold one and the same object. */
   same?: [first: Path, other: Path][] | undefined;
   /** Objects without a prototype. */
@@ -30,9 +30,9 @@ export interface Links {
 /** An encoded state. The paths in `links` refer to the JSON, so they include the wrappers of type tags. */
 export interface EncodedState {
   readonly text: string;
-  readonly links: Links | undefined;
+  readonly links: ObjectLinks | undefined;
   /** The objects of the state that were searched for getters, if they are known. */
-  parts?: Parts | undefined;
+  parts?: StateObjects | undefined;
   /** How many turns in a row have left this large state as it was. */
   reads?: number;
   /** Built on the second consecutive read-only turn. The reference is weak, so idle actors do not retain it. */
@@ -57,13 +57,13 @@ let hasInitialGetters = false;
  * @throws {RangeError} If the state is too large.
  */
 export function encodeState(state: object, what: string, json?: string): EncodedState {
-  return new Scan(what, "freeze").encode(state, json);
+  return new StateScanner(what, "freeze").encode(state, json);
 }
 
 /** Encodes a state with events. Returns undefined if the text would lose data that only a replay can restore. */
 export function encodeSnapshot(state: object): EncodedState | undefined {
   try {
-    return new Scan("a snapshot", "refuse").encode(state);
+    return new StateScanner("a snapshot", "refuse").encode(state);
   } catch {
     return undefined;
   }
@@ -133,7 +133,7 @@ export function jsonOfState(state: object): string | undefined {
 }
 
 /** The fields of an encoded state. */
-export function decodeFields(text: string, { same, bare }: Links = {}): Fields {
+export function decodeFields(text: string, { same, bare }: ObjectLinks = {}): Fields {
   const fields = treeOfText(text) as Fields;
   for (const path of bare ?? []) {
     const object = valueAt(fields, path);
@@ -162,13 +162,13 @@ export function strayKeyOf(array: readonly unknown[]): string | undefined {
 }
 
 /** Normalizes a state and finds its shared references. Falls back to the full codec for non-JSON values. */
-class Scan {
+class StateScanner {
   /** The total length of the strings, to refuse a huge state before it is encoded. */
   length = 0;
   readonly #what: string;
   readonly #getters: "freeze" | "refuse";
   readonly #path: (string | number)[] = [];
-  #links: Links | undefined;
+  #links: ObjectLinks | undefined;
   #hasSame = false;
   #isPlain = true;
   /** Whether the walk has skipped objects: the keys of a map, or the contents of an error or a registered object. */
@@ -256,7 +256,7 @@ class Scan {
 }
 
 /** Finds the paths in a second walk, because few states have an object in two places. */
-function linksIn(state: object): Links {
+function linksIn(state: object): ObjectLinks {
   const same: [Path, Path][] = [];
   const bare: Path[] = [];
   const firstPlaces = new Map<object, Path>();

@@ -8,7 +8,7 @@ import type { Mailbox } from "../../../runtime/mailbox.ts";
 import { AT_START, type TimerRow, type Turn } from "../../store/turn.ts";
 import { TIMERS_PER_ACTOR_MAX } from "../limits.ts";
 
-interface Queued extends Due {
+interface QueuedTimer extends Due {
   readonly timer: TimerRow;
 }
 
@@ -23,13 +23,13 @@ export interface Arrival {
 export class ActorTimers {
   readonly #byName: Map<string, TimerRow> = new Map();
   /** The timers by due time. Replaced, cancelled and skipped timers are removed lazily. */
-  readonly #queue: Heap<Queued> = new Heap<Queued>(isDueBefore);
+  readonly #queue: Heap<QueuedTimer> = new Heap<QueuedTimer>(isDueBefore);
   /** The times of due timers that remain after their handler ran, because it failed or called `leaveTimer`. */
-  #passed: Map<string, number> | undefined;
+  #skipped: Map<string, number> | undefined;
   /** The errors of async timer handlers that ran ahead of a message, kept for the timer's own delivery to report. */
   #failures: Map<string, { readonly failure: unknown }> | undefined;
   /** The arrival time assigned to the messages that were queued when a timer ran, up to message number `last`. */
-  #waiting: (Arrival & { readonly last: number }) | undefined;
+  #queuedArrival: (Arrival & { readonly last: number }) | undefined;
   #order = 0;
 
   get size(): number {
@@ -46,13 +46,13 @@ export class ActorTimers {
 
   /** The latest time at which the mailbox's current message can have arrived, if that was recorded. */
   arrivalIn({ taken }: Mailbox): Arrival | undefined {
-    return this.#waiting !== undefined && taken <= this.#waiting.last ? this.#waiting : undefined;
+    return this.#queuedArrival !== undefined && taken <= this.#queuedArrival.last ? this.#queuedArrival : undefined;
   }
 
   /** Orders new timers after the messages queued now. Otherwise a repeating timer would run before each message. */
-  noteWaiting(mailbox: Mailbox, now: number): void {
+  recordArrivals(mailbox: Mailbox, now: number): void {
     if (this.arrivalIn(mailbox) !== undefined) return;
-    this.#waiting = { mark: this.#order, sentAt: now, last: mailbox.taken + mailbox.queued };
+    this.#queuedArrival = { mark: this.#order, sentAt: now, last: mailbox.taken + mailbox.queued };
   }
 
   get(name: string): TimerRow | undefined {
@@ -62,7 +62,7 @@ export class ActorTimers {
   /** Replaces all timers by those that were read from the store. Timers that were marked by `pass` stay marked. */
   reset(timers: readonly TimerRow[]): void {
     this.#byName.clear();
-    this.#waiting = undefined;
+    this.#queuedArrival = undefined;
     for (const timer of timers) this.#set(timer);
   }
 
@@ -80,10 +80,10 @@ export class ActorTimers {
   apply({ isDeleted, timers }: Turn): void {
     if (isDeleted) {
       this.#byName.clear();
-      this.#passed = this.#failures = undefined;
+      this.#skipped = this.#failures = undefined;
     }
     timers?.forEach((timer, name) => {
-      this.#passed?.delete(name);
+      this.#skipped?.delete(name);
       this.#failures?.delete(name);
       if (timer === undefined) this.#byName.delete(name);
       else this.#set(timer);
@@ -92,19 +92,19 @@ export class ActorTimers {
 
   /** Stops a timer that survived its handler from running ahead of every message. Its own delivery still runs it. */
   pass(timer: TimerRow): void {
-    if (this.#byName.get(timer.name) === timer) (this.#passed ??= new Map()).set(timer.name, timer.dueAt);
+    if (this.#byName.get(timer.name) === timer) (this.#skipped ??= new Map()).set(timer.name, timer.dueAt);
   }
 
   /** Keeps the failure of a timer whose async handler has run ahead of a message, and must not run again at once. */
-  keepFailure({ name }: TimerRow, failure: unknown): void {
+  saveFailure({ name }: TimerRow, failure: unknown): void {
     (this.#failures ??= new Map()).set(name, { failure });
   }
 
-  /** Removes and returns the failure that `keepFailure` saved. */
+  /** Removes and returns the failure that `saveFailure` saved. */
   takeFailure({ name }: TimerRow): { readonly failure: unknown } | undefined {
-    const kept = this.#failures?.get(name);
+    const saved = this.#failures?.get(name);
     this.#failures?.delete(name);
-    return kept;
+    return saved;
   }
 
   /** The earliest timer that `pass` has not marked; undefined if that timer was set after `mark`. */
@@ -122,7 +122,7 @@ export class ActorTimers {
     this.#queue.push({ dueAt: timer.dueAt, order: this.#order++, timer });
   }
 
-  #isWaiting({ timer }: Queued): boolean {
-    return this.#byName.get(timer.name) === timer && this.#passed?.get(timer.name) !== timer.dueAt;
+  #isWaiting({ timer }: QueuedTimer): boolean {
+    return this.#byName.get(timer.name) === timer && this.#skipped?.get(timer.name) !== timer.dueAt;
   }
 }

@@ -11,7 +11,7 @@ import { migrateState, type Migration } from "./migration.ts";
 import { decodeFields, encodeSnapshot } from "../state/state_codec.ts";
 
 /** An additive migration: one that neither changed nor removed any value of the state. */
-export interface Addition {
+export interface AdditiveMigration {
   /** The migration's index. It is reapplied after the events whose version is at most this number. */
   readonly index: number;
   readonly migration: Migration;
@@ -21,7 +21,7 @@ export interface Addition {
 
 /** The fields that a migration has added; undefined if it has also changed or removed something. */
 export function addedPaths(before: Fields, after: Fields): Path[] | undefined {
-  if (firstLoss(before, after, []) !== undefined) return undefined;
+  if (firstChangedPath(before, after, []) !== undefined) return undefined;
   const paths: Path[] = [];
   for (const [path] of fieldsIn(after)) {
     if (valueAt(before, path) === undefined && !paths.some((parent) => isWithin(path, parent))) paths.push(path);
@@ -34,7 +34,7 @@ export function addedPaths(before: Fields, after: Fields): Path[] | undefined {
  *
  * @throws {Error} If it sets a field to which the events have given another value.
  */
-export function addAgain(state: object, { migration, index, paths }: Addition): Fields | undefined {
+export function reapplyAddition(state: object, { migration, index, paths }: AdditiveMigration): Fields | undefined {
   const encoded = encodeSnapshot(state);
   if (encoded === undefined) return undefined;
   const before = decodeFields(encoded.text, encoded.links);
@@ -46,7 +46,7 @@ export function addAgain(state: object, { migration, index, paths }: Addition): 
   }
   const after = attempt(migration, given, index);
   if (after === undefined) return undefined;
-  const conflict = firstLoss(before, after, []);
+  const conflict = firstChangedPath(before, after, []);
   if (conflict === undefined) return after;
   // A conversion, such as a change of unit, removes the field or is not idempotent. It must not be reapplied.
   const value = valueAt(after, conflict);
@@ -68,13 +68,13 @@ function attempt(migration: Migration, fields: Fields, index: number): Fields | 
 }
 
 /** The path of the first value of `before` that is missing or different in `after`. Extra fields are ignored. */
-function firstLoss(before: unknown, after: unknown, path: Path): Path | undefined {
+function firstChangedPath(before: unknown, after: unknown, path: Path): Path | undefined {
   const isAlike = Array.isArray(before)
     ? Array.isArray(after) && after.length === before.length
     : isFields(before) && isFields(after);
   if (!isAlike) return isEqual(before, after) ? undefined : path;
   for (const name of Array.isArray(before) ? before.keys() : Object.keys(before as Fields)) {
-    const loss = firstLoss(valueAt(before, [name]), valueAt(after, [name]), [...path, name]);
+    const loss = firstChangedPath(valueAt(before, [name]), valueAt(after, [name]), [...path, name]);
     if (loss !== undefined) return loss;
   }
   return undefined;

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Gate } from "../../actor/gate.ts";
+import type { CommitGate } from "../../actor/gate.ts";
 import type { ShardWorkflows } from "../../host/features.ts";
 import { Shard } from "../../host/shard.ts";
 import { LazyShard } from "./lazy_shard.ts";
@@ -25,6 +25,6 @@ export function isDormant(shard: LocalShard | undefined): boolean {
 }
 
 /** Returns the object that holds a durable shard's claim, and that closes the shard if the claim is lost. */
-export function claimHolder(shard: LocalShard | undefined): Pick<Gate, "claim" | "lose"> | undefined {
+export function claimHolder(shard: LocalShard | undefined): Pick<CommitGate, "claim" | "lose"> | undefined {
   return shard instanceof Shard ? shard.gate : shard instanceof LazyShard ? shard : undefined;
 }

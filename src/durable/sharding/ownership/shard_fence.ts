@@ -3,7 +3,7 @@
  * @module
  */
 
-import { ShardLostError, WENT_BACK } from "../../actor/gate.ts";
+import { ShardLostError, STORE_RESTARTED } from "../../actor/gate.ts";
 import type { Claim } from "../../store/store.ts";
 import { LEASE_RENEWAL_MS } from "../limits.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
@@ -41,7 +41,9 @@ export class ShardFence {
     for (const { own } of this.#options.kinds.values()) {
       for (const index of own.open) {
         const holder = claimHolder(own.get(index));
-        if (holder !== undefined && isAffected(holder.claim)) holder.lose(error ??= new ShardLostError(WENT_BACK));
+        if (holder !== undefined && isAffected(holder.claim)) {
+          holder.lose(error ??= new ShardLostError(STORE_RESTARTED));
+        }
       }
     }
   }

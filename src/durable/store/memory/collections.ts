@@ -4,7 +4,7 @@
  */
 
 import { SortedSet } from "../../../base/data/sorted_set.ts";
-import type { Writes } from "../batch.ts";
+import type { ActorWrites } from "../batch.ts";
 import { compareText } from "../key_range.ts";
 import type { CollectionRow, Span, StoredCollection } from "../rows.ts";
 
@@ -18,22 +18,22 @@ export class MemoryCollections {
   readonly #actors: Map<string, Map<string, Rows>> = new Map();
 
   /** Applies the writes of a commit for one actor. */
-  write(entityId: string, { isDeleted, collections }: Writes): void {
+  write(entityId: string, { isDeleted, collections }: ActorWrites): void {
     if (isDeleted) this.#actors.delete(entityId);
     if (collections === undefined) return;
     const byName = this.#actors.get(entityId) ?? new Map<string, Rows>();
     this.#actors.set(entityId, byName);
     for (const [name, { isCleared, rows }] of collections) {
-      const kept = (isCleared ? undefined : byName.get(name)) ?? { byKey: new Map(), keys: new SortedSet() };
+      const collection = (isCleared ? undefined : byName.get(name)) ?? { byKey: new Map(), keys: new SortedSet() };
       for (const [key, row] of rows) {
         if (row === null) {
-          if (kept.byKey.delete(key)) kept.keys.delete(key);
+          if (collection.byKey.delete(key)) collection.keys.delete(key);
         } else {
-          if (!kept.byKey.has(key)) kept.keys.add(key);
-          kept.byKey.set(key, row);
+          if (!collection.byKey.has(key)) collection.keys.add(key);
+          collection.byKey.set(key, row);
         }
       }
-      if (kept.byKey.size > 0) byName.set(name, kept);
+      if (collection.byKey.size > 0) byName.set(name, collection);
       else byName.delete(name);
     }
   }

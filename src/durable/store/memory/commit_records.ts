@@ -13,7 +13,7 @@ import {
   type TransactionAttempt,
 } from "../commit_records.ts";
 import { noTransactionError, sqlRunnerOf } from "../postgres/transaction.ts";
-import type { AnsweredRow } from "../turn.ts";
+import type { IdempotencyRecord } from "../turn.ts";
 
 /** A savepoint that detects an ended or failed transaction, in which releasing it is an error. */
 const SAVEPOINT = "savepoint cinema_step";
@@ -33,11 +33,11 @@ interface Holder {
  * simulated kill never happens between the commit and the record.
  */
 export class MemoryCommitRecords implements CommitRecords {
-  readonly #answersOf: (entityId: string) => Map<string, AnsweredRow>;
+  readonly #recordsOf: (entityId: string) => Map<string, IdempotencyRecord>;
   readonly #holders: Map<string, Holder> = new Map();
 
-  constructor(answersOf: (entityId: string) => Map<string, AnsweredRow>) {
-    this.#answersOf = answersOf;
+  constructor(recordsOf: (entityId: string) => Map<string, IdempotencyRecord>) {
+    this.#recordsOf = recordsOf;
   }
 
   async open(
@@ -81,12 +81,12 @@ export class MemoryCommitRecords implements CommitRecords {
   }
 
   #isDecided({ mark }: CommitRecordRows): boolean {
-    return this.#answersOf(mark.stream).has(mark.id);
+    return this.#recordsOf(mark.stream).has(mark.id);
   }
 
   #decide({ mark, outcome }: CommitRecordRows, answer: string): void {
     const row = { content: DECIDED, at: 0, until: Infinity };
-    this.#answersOf(mark.stream)
+    this.#recordsOf(mark.stream)
       .set(mark.id, { ...row, id: mark.id, answer: "{}" })
       .set(outcome.id, { ...row, id: outcome.id, answer });
   }

@@ -8,36 +8,36 @@ import { LEASE_MS } from "../../common/limits.ts";
 import type { Batch } from "../batch.ts";
 import { compareText, keysIn } from "../key_range.ts";
 import type { FoundRun, RunRange, RunRow, RunTally } from "../runs.ts";
-import type { Lease, OwnedShard, SharedShard, SharedStore, Taken, TakeTerms } from "../shared_store.ts";
+import type { Lease, OwnedShard, SharedShard, SharedStore, TakeConditions, TakeResult } from "../shared_store.ts";
 import {
   type Claim,
+  type CodeVersionRow,
   type Commit,
   type FirstState,
   type KeyRange,
   newClaimId,
-  type ReleaseRow,
   type StoredProjection,
 } from "../store.ts";
 import { storeTime } from "../store_time.ts";
-import { MemoryReleases } from "./releases.ts";
+import { MemoryCodeVersions } from "./code_versions.ts";
 import { newest, tallyOf } from "./runs.ts";
-import { type MemoryCommons, MemoryShard } from "./shard.ts";
+import { MemoryShard, type MemoryStoreState } from "./shard.ts";
 
 /** The shards of a `MemoryStore` and the leases of their nodes. */
 export class SharedMemory implements SharedStore {
   readonly name = "memory";
   readonly shards: number;
-  readonly #commons: MemoryCommons;
+  readonly #storeState: MemoryStoreState;
   readonly #now: () => number;
   readonly #timeline: string = newClaimId();
   readonly #shards: Map<string, OwnedMemoryShard> = new Map();
-  readonly #releases: MemoryReleases = new MemoryReleases();
+  readonly #codeVersions: MemoryCodeVersions = new MemoryCodeVersions();
   /** Each node's last heartbeat. */
-  readonly #beats: Map<string, { readonly id: string; readonly at: number }> = new Map();
-  #beatCount = 0;
+  readonly #heartbeats: Map<string, { readonly id: string; readonly at: number }> = new Map();
+  #heartbeatCount = 0;
 
-  constructor(commons: MemoryCommons, shards: number, clock: Clock) {
-    this.#commons = commons;
+  constructor(storeState: MemoryStoreState, shards: number, clock: Clock) {
+    this.#storeState = storeState;
     this.shards = shards;
     this.#now = storeTime(clock);
   }
@@ -46,8 +46,8 @@ export class SharedMemory implements SharedStore {
     const id = `${kind}/${index}`;
     let shard = this.#shards.get(id);
     if (shard === undefined) {
-      const lives = (node: string) => this.#lives(node);
-      shard = new OwnedMemoryShard(this.#commons, id, { kind, index, timeline: this.#timeline, lives });
+      const lives = (node: string) => this.#isAlive(node);
+      shard = new OwnedMemoryShard(this.#storeState, id, { kind, index, timeline: this.#timeline, lives });
       this.#shards.set(id, shard);
     }
     return shard;
@@ -55,12 +55,12 @@ export class SharedMemory implements SharedStore {
 
   renewLease(node: string): Promise<Lease> {
     const now = this.#now();
-    const beatBefore = this.#beats.get(node)?.id;
-    const beat = `${++this.#beatCount}`;
-    this.#beats.set(node, { id: beat, at: now });
+    const beatBefore = this.#heartbeats.get(node)?.id;
+    const beat = `${++this.#heartbeatCount}`;
+    this.#heartbeats.set(node, { id: beat, at: now });
     return Promise.resolve({
       now,
-      nodes: [...this.#beats.keys()].filter((one) => this.#lives(one)),
+      nodes: [...this.#heartbeats.keys()].filter((one) => this.#isAlive(one)),
       timeline: this.#timeline,
       beat,
       beatBefore,
@@ -68,7 +68,7 @@ export class SharedMemory implements SharedStore {
   }
 
   endLease(node: string): Promise<void> {
-    this.#beats.delete(node);
+    this.#heartbeats.delete(node);
     return Promise.resolve();
   }
 
@@ -101,7 +101,7 @@ export class SharedMemory implements SharedStore {
 
   async overdueKinds(): Promise<readonly string[]> {
     const free = [...this.#shards.values()].filter(({ owned: { owner } }) =>
-      owner === undefined || !this.#lives(owner)
+      owner === undefined || !this.#isAlive(owner)
     );
     const due = await Promise.all(free.map((shard) => shard.dueTimers(this.#now(), undefined)));
     return [...new Set(free.filter((_, at) => due[at]!.length > 0).map(({ owned }) => owned.kind))];
@@ -125,12 +125,12 @@ export class SharedMemory implements SharedStore {
     await Promise.all(this.#shards.values().map((shard) => shard.forgetCursor(projection)));
   }
 
-  releases(kind: string): Promise<readonly ReleaseRow[]> {
-    return Promise.resolve(this.#releases.of(kind));
+  releases(kind: string): Promise<readonly CodeVersionRow[]> {
+    return Promise.resolve(this.#codeVersions.of(kind));
   }
 
-  addRelease(kind: string, release: ReleaseRow): Promise<void> {
-    this.#releases.add(kind, release);
+  addRelease(kind: string, release: CodeVersionRow): Promise<void> {
+    this.#codeVersions.add(kind, release);
     return Promise.resolve();
   }
 
@@ -143,8 +143,8 @@ export class SharedMemory implements SharedStore {
     return all.flat().sort((a, b) => compareText(a.stream, b.stream));
   }
 
-  #lives(node: string): boolean {
-    return this.#now() - (this.#beats.get(node)?.at ?? -Infinity) < LEASE_MS;
+  #isAlive(node: string): boolean {
+    return this.#now() - (this.#heartbeats.get(node)?.at ?? -Infinity) < LEASE_MS;
   }
 }
 
@@ -163,8 +163,8 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   #node: string | undefined;
   #version = 0;
 
-  constructor(commons: MemoryCommons, id: string, setting: ShardSetting) {
-    super(commons, id);
+  constructor(storeState: MemoryStoreState, id: string, setting: ShardSetting) {
+    super(storeState, id);
     this.id = id;
     this.#setting = setting;
   }
@@ -174,7 +174,7 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
     return { kind, index, epoch: this.owner.epoch, owner: this.#node, version: this.#version };
   }
 
-  async take(node: string, { over, version = 0, isNewest = false }: TakeTerms = {}): Promise<Taken> {
+  async take(node: string, { over, version = 0, isNewest = false }: TakeConditions = {}): Promise<TakeResult> {
     const { epoch } = this.owner;
     const { lives, timeline } = this.#setting;
     const isOwned = this.#node !== undefined && this.#node !== node && epoch !== over && lives(this.#node);

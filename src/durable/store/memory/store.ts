@@ -7,7 +7,7 @@ import type { Clock } from "../../../base/clock.ts";
 import { checkNumber } from "../../../base/options/check_number.ts";
 import { SHARDS } from "../limits.ts";
 import type { Backend, Store } from "../store.ts";
-import { type MemoryCommons, MemoryShard } from "./shard.ts";
+import { MemoryShard, type MemoryStoreState } from "./shard.ts";
 import { SharedMemory } from "./shared.ts";
 
 /** Options for a {@linkcode MemoryStore}. */
@@ -54,7 +54,7 @@ export interface MemoryStoreOptions {
  * ```
  */
 export class MemoryStore implements Store {
-  readonly #commons: MemoryCommons;
+  readonly #storeState: MemoryStoreState;
   readonly #engine: MemoryShard;
   readonly #shards: number;
   #shared: SharedMemory | undefined;
@@ -63,8 +63,8 @@ export class MemoryStore implements Store {
   constructor(options?: MemoryStoreOptions) {
     const { forgets = true, shards = SHARDS } = options ?? {};
     this.#shards = checkNumber("shards", shards, { isWhole: true, min: 1 });
-    this.#commons = { forgets, checksBuiltIns: false, failures: 0, shards: new Map() };
-    this.#engine = new MemoryShard(this.#commons);
+    this.#storeState = { forgets, checksBuiltIns: false, failures: 0, shards: new Map() };
+    this.#engine = new MemoryShard(this.#storeState);
   }
 
   /**
@@ -73,7 +73,7 @@ export class MemoryStore implements Store {
    * @ignore
    */
   get "~engine"(): unknown {
-    const shared = (clock: Clock) => this.#shared ??= new SharedMemory(this.#commons, this.#shards, clock);
+    const shared = (clock: Clock) => this.#shared ??= new SharedMemory(this.#storeState, this.#shards, clock);
     return { name: this.#engine.name, exclusive: this.#engine, shared } satisfies Backend;
   }
 
@@ -105,7 +105,7 @@ export class MemoryStore implements Store {
    * ```
    */
   failCommits(count: number): void {
-    this.#commons.failures = count;
+    this.#storeState.failures = count;
   }
 
   /** Does nothing, so the store can be opened again. */

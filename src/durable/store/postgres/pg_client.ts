@@ -5,14 +5,14 @@
 
 import {
   type AnyPostgresClient,
+  CAPABILITIES,
   DEFAULT_POOL_SIZE,
   isStandbyWaitCancelled,
+  NOT_DURABLE_REASONS,
   type Parameter,
   type PgPool,
   type PostgresRow,
   type ReservedConnection,
-  UNABLE,
-  UNCONFIRMED,
 } from "./client.ts";
 
 /** The members of a real `pg` pool. They are optional, because an application's wrapper may implement only `PgPool`. */
@@ -66,9 +66,11 @@ export class PgClient implements AnyPostgresClient {
     this.size = options.max ?? DEFAULT_POOL_SIZE;
     this.#hasQueryTimeout = Boolean(options.query_timeout) || /[?&]query_timeout=/.test(options.connectionString ?? "");
     this.isKnown = _clients !== undefined;
-    if (!this.isKnown) this.lacks.add(`pool._clients, to ${UNABLE.endConnect}`);
+    if (!this.isKnown) this.lacks.add(`pool._clients, to ${CAPABILITIES.endConnect}`);
     if (connect === undefined) {
-      this.lacks.add(`pool.connect(), to ${UNABLE.close}, to ${UNABLE.seeCancel}, and to ${UNABLE.seeTransaction}`);
+      this.lacks.add(
+        `pool.connect(), to ${CAPABILITIES.close}, to ${CAPABILITIES.seeCancel}, and to ${CAPABILITIES.seeTransaction}`,
+      );
     }
     pool.on("error", this.#onError);
   }
@@ -116,19 +118,21 @@ export class PgClient implements AnyPostgresClient {
   /** Records which of the required `pg` internals a connected client lacks, for a warning. */
   #inspect({ connection, getTransactionStatus, _connecting }: PoolClient): void {
     if (connection === undefined && getTransactionStatus === undefined) {
-      this.lacks.add(`client.connection, to ${UNABLE.seeTransaction}`);
+      this.lacks.add(`client.connection, to ${CAPABILITIES.seeTransaction}`);
     }
-    if (connection?.stream?.destroy === undefined) this.lacks.add(`client.connection.stream, to ${UNABLE.endConnect}`);
-    if (_connecting === undefined) this.lacks.add(`client._connecting, to ${UNABLE.endConnect}`);
+    if (connection?.stream?.destroy === undefined) {
+      this.lacks.add(`client.connection.stream, to ${CAPABILITIES.endConnect}`);
+    }
+    if (_connecting === undefined) this.lacks.add(`client._connecting, to ${CAPABILITIES.endConnect}`);
   }
 
   #connectionOf(client: PoolClient, isSession: boolean): ReservedConnection {
     let unconfirmed: string | undefined;
     const onNotice = (notice: unknown): void => {
-      if (isStandbyWaitCancelled(notice)) unconfirmed = UNCONFIRMED.standby;
+      if (isStandbyWaitCancelled(notice)) unconfirmed = NOT_DURABLE_REASONS.standby;
     };
     const onReady = ({ status }: { readonly status: string }): void => {
-      if (status !== IDLE && !isSession) unconfirmed = UNCONFIRMED.transaction;
+      if (status !== IDLE && !isSession) unconfirmed = NOT_DURABLE_REASONS.transaction;
     };
     client.on("notice", onNotice);
     client.connection?.on("readyForQuery", onReady);

@@ -26,7 +26,7 @@ export class StampWatch {
   readonly #files: Files = platformFiles();
   readonly #path: string;
   readonly #stamp: string;
-  #lookedAt = -Infinity;
+  #checkedAt = -Infinity;
   #hasChanged = false;
 
   constructor(path: string, stamp: string) {
@@ -39,8 +39,8 @@ export class StampWatch {
     if (this.#hasChanged) return true;
     // deno-lint-ignore cinema/pure-core -- The other process waits in real time, whatever clock this one has.
     const now = performance.now();
-    if (now - this.#lookedAt < STAMP_VALID_MS) return false;
-    this.#lookedAt = now;
+    if (now - this.#checkedAt < STAMP_VALID_MS) return false;
+    this.#checkedAt = now;
     return this.#hasChanged = stampOf(this.#files, this.#path) !== this.#stamp;
   }
 }

@@ -234,9 +234,9 @@ export function readableBy(readSome: (bytes: Uint8Array, position: number) => nu
 }
 
 /** Runs a file operation, and returns undefined if it fails because the file does not exist. */
-export function unlessMissing<T>(look: () => T): T | undefined {
+export function unlessMissing<T>(operation: () => T): T | undefined {
   try {
-    return look();
+    return operation();
   } catch (error) {
     const { code } = error as { code?: string };
     if (code === "ENOENT") return undefined;

@@ -9,7 +9,7 @@ import type { ThreadQuery } from "./requests.ts";
 import type { SqliteThread } from "./thread.ts";
 
 /** A caller that waits for the results of its queries. */
-interface Waiting {
+interface PendingRead {
   readonly queries: readonly ThreadQuery[];
   readonly resolve: (texts: readonly string[]) => void;
   readonly reject: (error: unknown) => void;
@@ -27,7 +27,7 @@ const REQUESTS_MAX = 8;
  */
 export class ReadBatcher {
   readonly #thread: SqliteThread;
-  #waiting: Waiting[] = [];
+  #waiting: PendingRead[] = [];
   #requests = 0;
 
   /** `thread` must already have its statements prepared. */
@@ -50,15 +50,15 @@ export class ReadBatcher {
     while (this.#waiting.length > 0) {
       const asked = this.#waiting;
       this.#waiting = [];
-      let answered = 0;
+      let settled = 0;
       try {
         const results = await this.#thread.ask("read", JSON.stringify(asked.map(({ queries }) => queries)));
-        for (const texts of results) asked[answered++]!.resolve(texts);
+        for (const texts of results) asked[settled++]!.resolve(texts);
       } catch (error) {
-        asked[answered++]!.reject(error);
+        asked[settled++]!.reject(error);
       }
       // The remaining reads did not fit into the reply, or came after one that failed.
-      if (answered < asked.length) this.#waiting = [...asked.slice(answered), ...this.#waiting];
+      if (settled < asked.length) this.#waiting = [...asked.slice(settled), ...this.#waiting];
     }
     this.#requests--;
   }

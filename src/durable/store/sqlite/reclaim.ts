@@ -8,7 +8,7 @@ import { warn } from "../../../base/log.ts";
 import { ADD_LINK } from "./chain.ts";
 import { eraseStep } from "./eraser.ts";
 import { RESTORE_MAP } from "./formats.ts";
-import type { HeldFile } from "./held_file.ts";
+import type { RawDatabaseFile } from "./raw_file.ts";
 import { withFileErrors } from "./store_error.ts";
 import type { SqliteThread } from "./thread.ts";
 
@@ -24,7 +24,7 @@ export async function shrinkFile(thread: SqliteThread, signal: AbortSignal): Pro
 }
 
 /** Erases the remains of old rows. Returns whether it got through the whole file. */
-export async function eraseFile(thread: SqliteThread, file: HeldFile, signal: AbortSignal): Promise<boolean> {
+export async function eraseFile(thread: SqliteThread, file: RawDatabaseFile, signal: AbortSignal): Promise<boolean> {
   let next: ReturnType<typeof eraseStep> | undefined = 1;
   while (typeof next === "number") {
     signal.throwIfAborted();

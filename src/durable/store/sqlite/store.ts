@@ -9,7 +9,7 @@ import { StoreError } from "../../common/errors.ts";
 import { compactActors, type Compaction, compactionOf, type CompactOptions } from "../compaction.ts";
 import type { Backend, ProgressOptions, Store } from "../store.ts";
 import { SqliteEngine } from "./engine.ts";
-import { HeldFile } from "./held_file.ts";
+import { RawDatabaseFile } from "./raw_file.ts";
 import { openFile } from "./open.ts";
 import { openPaths, withReloadAdvice } from "./open_paths.ts";
 import { pathOf } from "./path.ts";
@@ -61,7 +61,7 @@ export class SqliteStore implements Store {
   readonly #path: string;
   readonly #thread: SqliteThread;
   readonly #engine: SqliteEngine;
-  readonly #file: HeldFile;
+  readonly #file: RawDatabaseFile;
   /** Aborted when the store is closed. */
   readonly #closed: AbortController = new AbortController();
   /** The backups, exports and erasures in progress. */
@@ -70,7 +70,7 @@ export class SqliteStore implements Store {
   #closing: Promise<void> | undefined;
 
   /** @ignore */
-  private constructor(locked: LockedFile, thread: SqliteThread, file: HeldFile) {
+  private constructor(locked: LockedFile, thread: SqliteThread, file: RawDatabaseFile) {
     this.#path = locked.path;
     this.#thread = thread;
     this.#engine = new SqliteEngine(locked, thread);
@@ -101,10 +101,10 @@ export class SqliteStore implements Store {
     }
     const name = pathOf(path);
     const thread = SqliteThread.start();
-    let file: HeldFile | undefined;
+    let file: RawDatabaseFile | undefined;
     try {
       const locked = await thread.lock(name);
-      file = new HeldFile(locked.path);
+      file = new RawDatabaseFile(locked.path);
       await openFile(thread, { name, locked, file, durability, keepsFormat: KEEPS_FORMAT in (options ?? {}) });
       return new SqliteStore(locked, thread, file);
     } catch (cause) {
@@ -219,7 +219,7 @@ export class SqliteStore implements Store {
    * ```
    */
   async compact(options?: CompactOptions): Promise<Compaction & { readonly isErased: boolean }> {
-    const ended = this.#endedBy(options?.signal);
+    const ended = this.#withCloseSignal(options?.signal);
     await compactActors(this.#engine, options ?? {}, ended);
     // Under a virtual clock, expire nothing: by the real time, every stored reply would look expired.
     await this.#engine.tidy(this.#engine.isInRealTime ? unixMs() : Number.MIN_SAFE_INTEGER);
@@ -271,10 +271,10 @@ export class SqliteStore implements Store {
 
   #transfer(options: ProgressOptions | undefined): Transfer {
     const { signal, onProgress } = options ?? {};
-    return { thread: this.#thread, path: this.#path, signal: this.#endedBy(signal), onProgress };
+    return { thread: this.#thread, path: this.#path, signal: this.#withCloseSignal(signal), onProgress };
   }
 
-  #endedBy(signal: AbortSignal | undefined): AbortSignal {
+  #withCloseSignal(signal: AbortSignal | undefined): AbortSignal {
     return signal === undefined ? this.#closed.signal : AbortSignal.any([this.#closed.signal, signal]);
   }
 

@@ -3,14 +3,14 @@
  * @module
  */
 
-import type { Writes } from "../batch.ts";
+import type { ActorWrites } from "../batch.ts";
 import type { RowWrites } from "../rows.ts";
 import { NO_TAGS } from "../runs.ts";
 import { DELETED, kindOf } from "../turn.ts";
 import { NUMBERS, type Statement } from "./statements.ts";
 
 /** The values per encoded chunk, more than a full batch has. A workflow that calls 100,000 children has a million. */
-const PARTS_PER_PIECE = 65_536;
+const PARTS_PER_CHUNK = 65_536;
 
 /** Values of this length or more are encoded separately, to avoid a copy. An event may have 16 million characters. */
 const LONG_PART_LENGTH = 2_097_152;
@@ -19,7 +19,7 @@ const LONG_PART_LENGTH = 2_097_152;
 export class TransactionEncoder {
   readonly #parts: (string | number)[] = [];
   /** The completed chunks of a very large transaction, as UTF-8. Unlike strings, they use no JavaScript heap. */
-  #pieces: Uint8Array[] | undefined;
+  #chunks: Uint8Array[] | undefined;
 
   /** The encoded transaction as one string. Only valid for small transactions; otherwise use `steps`. */
   get text(): string {
@@ -28,8 +28,8 @@ export class TransactionEncoder {
 
   /** The encoded transaction: one string, or UTF-8 chunks if it has very many statements or a very long value. */
   get steps(): string | readonly Uint8Array[] {
-    if (this.#pieces === undefined && !this.#parts.some(isLong)) return this.text;
-    return [...this.#pieces ?? [], bytesOf(this.#parts)];
+    if (this.#chunks === undefined && !this.#parts.some(isLong)) return this.text;
+    return [...this.#chunks ?? [], bytesOf(this.#parts)];
   }
 
   add(name: Statement, ...parameters: readonly (string | number)[]): this {
@@ -52,8 +52,8 @@ export class TransactionEncoder {
   }
 
   #add(number: string, parameters: readonly (string | number)[]): this {
-    if (this.#parts.length > PARTS_PER_PIECE) {
-      (this.#pieces ??= []).push(bytesOf(this.#parts.splice(0)));
+    if (this.#parts.length > PARTS_PER_CHUNK) {
+      (this.#chunks ??= []).push(bytesOf(this.#parts.splice(0)));
     }
     this.#parts.push(number, parameters.length, ...parameters);
     return this;
@@ -79,7 +79,7 @@ function bytesOf(parts: readonly (string | number)[]): Uint8Array {
 }
 
 /** Adds the writes of a commit for one actor. */
-export function addWrites(transaction: TransactionEncoder, entityId: string, writes: Writes): void {
+export function addWrites(transaction: TransactionEncoder, entityId: string, writes: ActorWrites): void {
   const { isDeleted, isCompacted, state, snapshot, events, answered, timers } = writes;
   if (isDeleted) {
     transaction.add("deleteState", entityId).add("deleteSnapshot", entityId).add("deleteTimers", entityId);

@@ -9,7 +9,7 @@
  */
 
 import { EVERY_ACTOR } from "../../store/ended_steps.ts";
-import type { AnsweredId } from "../../store/turn.ts";
+import type { IdempotencyRecordId } from "../../store/turn.ts";
 import { type Command, hasUndo, undoIdOf } from "./commands.ts";
 import { type HistoryView, isTerminated } from "./lifecycle.ts";
 
@@ -19,7 +19,7 @@ export function ownsAnswers({ isTransaction, copiedFrom }: Command, isUndo: bool
 }
 
 /** Lists the cached replies to steps and undos that `terminate` interrupted, to be deleted with the history. */
-export function interruptedAnswers(history: HistoryView): AnsweredId[] {
+export function interruptedAnswers(history: HistoryView): IdempotencyRecordId[] {
   if (!isTerminated(history)) return [];
   const { entries, forks = [] } = history;
   const shared = forks.reduce((most, { copied = Infinity }) => Math.max(most, copied), 0);

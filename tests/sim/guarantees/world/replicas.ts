@@ -8,7 +8,7 @@ import process from "node:process";
 import { MessageError } from "@cinema/cinema";
 import type { DurableEvent, Entities } from "@cinema/cinema/durable";
 import { OUTAGE_MS } from "../../../../remote/limits.ts";
-import { BEAT_MS, LEASE_MS } from "../../../../src/durable/common/limits.ts";
+import { HEARTBEAT_MS, LEASE_MS } from "../../../../src/durable/common/limits.ts";
 import type { Plan } from "../runner/checker.ts";
 import { History } from "../runner/history.ts";
 import { SLOW_STORE_MS_MAX } from "./faults.ts";
@@ -116,7 +116,7 @@ export class Replicas {
     const delayMs = troubles.some(({ kind }) => kind === "slow store") ? SLOW_STORE_MS_MAX : this.setup.store!.delayMs;
     if (this.setup.clocks !== "drifting") return delayMs;
     const silences = troubles.filter(({ kind, hosts }) => SILENCES.includes(kind) || hosts.includes(STORE_HOST));
-    const answerAgeMs = silences.reduce((sum, { from, to }) => sum + to - from, BEAT_MS + 2 * delayMs);
+    const answerAgeMs = silences.reduce((sum, { from, to }) => sum + to - from, HEARTBEAT_MS + 2 * delayMs);
     return delayMs + answerAgeMs * (Math.max(...CLOCK_SPEEDS) - Math.min(...CLOCK_SPEEDS));
   }
 

@@ -1,4 +1,4 @@
-// Messages that repeat an idempotency key. `messages/answered_keys_test.ts` tests the cache of their replies.
+// Messages that repeat an idempotency key. `messages/idempotency_cache_test.ts` tests the cache of their replies.
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { ActorFailedError } from "../../../../mod.ts";

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
-import { Gate, ShardLostError } from "../../../../src/durable/actor/gate.ts";
+import { CommitGate, ShardLostError } from "../../../../src/durable/actor/gate.ts";
 import { ask, DurableMethodActor, entity, MemoryStore, NotStoredError } from "../../../../src/durable/mod.ts";
 import { AskTimeoutError, Rejection } from "../../../../mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
@@ -24,10 +24,10 @@ Deno.test("an actor is not listed as held if the store fails to read it", async 
 });
 
 /** Returns the gate that has received the last turn of `write`. */
-async function gateUsedBy(write: () => Promise<unknown>): Promise<Gate> {
-  const { push } = Gate.prototype;
-  const gates: Gate[] = [];
-  Gate.prototype.push = function (...args) {
+async function gateUsedBy(write: () => Promise<unknown>): Promise<CommitGate> {
+  const { push } = CommitGate.prototype;
+  const gates: CommitGate[] = [];
+  CommitGate.prototype.push = function (...args) {
     gates.push(this);
     push.apply(this, args);
   };
@@ -35,7 +35,7 @@ async function gateUsedBy(write: () => Promise<unknown>): Promise<Gate> {
     await write();
     return gates.at(-1)!;
   } finally {
-    Gate.prototype.push = push;
+    CommitGate.prototype.push = push;
   }
 }
 

@@ -4,7 +4,7 @@ import { assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem, ask, type ContextOf, MethodActor } from "../../../../mod.ts";
-import type { Gate, TurnOutcome } from "../../../../src/durable/actor/gate.ts";
+import type { CommitGate, TurnOutcome } from "../../../../src/durable/actor/gate.ts";
 import { TellDeleter, UndeletedTells } from "../../../../src/durable/host/tell_deleter.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
@@ -167,7 +167,7 @@ test("a process forgets the oldest of more than 100,000 undeleted tells", () => 
 async function attemptTimes(outcomes: TurnOutcome[], outageEndsAt?: number): Promise<number[]> {
   const clock = new ManualClock();
   const times: number[] = [];
-  const push: Gate["push"] = (_entityId, _turn, onOutcome) => {
+  const push: CommitGate["push"] = (_entityId, _turn, onOutcome) => {
     times.push(clock.now());
     onOutcome(outcomes.shift() ?? { kind: "stored", position: 0 });
   };
@@ -193,7 +193,7 @@ test("the end of an outage ends the backoff of a deletion", async () => {
 
 test("the end of its shard ends the backoff of a deletion, and the tell is remembered", async () => {
   const clock = new ManualClock();
-  const push: Gate["push"] = (_entityId, _turn, onOutcome) => onOutcome({ kind: "refused", cause: undefined });
+  const push: CommitGate["push"] = (_entityId, _turn, onOutcome) => onOutcome({ kind: "refused", cause: undefined });
   const shard = new AbortController();
   const undeleted = new UndeletedTells();
   new TellDeleter({ gate: { push }, clock, ended: shard.signal, afterOutage: undefined, undeleted }).delete(ORIGIN);

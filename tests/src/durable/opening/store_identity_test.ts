@@ -3,13 +3,13 @@
 import { assertEquals } from "@std/assert";
 import { resolve } from "node:path";
 import "../../../../src/durable/opening/server_platform.ts";
-import { storeIdentityOf, whereOf } from "../../../../src/durable/opening/where.ts";
+import { parseStoreLocation, storeIdentityOf } from "../../../../src/durable/opening/store_location.ts";
 import { needs } from "../../../support/permissions.ts";
 
 needs("read");
 
 Deno.test("all spellings of a path name the same store", () => {
   for (const path of ["a.db", "./a.db", "data/../a.db", "data//./a.db", "../a.db", "/../a.db", "/x/..y/%20 #?.db"]) {
-    assertEquals(storeIdentityOf(whereOf(path)), resolve(path), path);
+    assertEquals(storeIdentityOf(parseStoreLocation(path)), resolve(path), path);
   }
 });

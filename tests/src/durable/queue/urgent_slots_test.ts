@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
-import { Gate } from "../../../../src/durable/actor/gate.ts";
+import { CommitGate } from "../../../../src/durable/actor/gate.ts";
 import { Entities, MemoryStore, type QueueOptions } from "../../../../src/durable/mod.ts";
 import { Batcher } from "../../../../src/durable/store/postgres/batcher.ts";
 import { Turn } from "../../../../src/durable/store/turn.ts";
@@ -50,7 +50,7 @@ test("a gate waits for the senders of its last commit, unless a turn is urgent a
       settle: () => Promise.reject(new Error("No outcome is unknown")),
     };
     const listener = { committed() {}, failed() {}, closed() {} };
-    const gate = new Gate(store, clock, { epoch: 1, id: "", position: 0 }, listener, isShared);
+    const gate = new CommitGate(store, clock, { epoch: 1, id: "", position: 0 }, listener, isShared);
     const commit = () =>
       new Promise((resolve) => gate.push("a/b", Object.assign(new Turn("a/b"), { isUrgent }), resolve));
     await Promise.all(Array.from({ length: 10 }, commit));

@@ -5,7 +5,7 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { StoreError } from "../../../../src/durable/mod.ts";
-import type { ExclusiveStore, ReleaseStore } from "../../../../src/durable/store/store.ts";
+import type { CodeVersionStore, ExclusiveStore } from "../../../../src/durable/store/store.ts";
 import { turn, Writer } from "../engines.ts";
 import { rowsTurn } from "./row_rules.ts";
 
@@ -68,7 +68,7 @@ export async function formsOfSample(): Promise<Record<string, Bytes>> {
 }
 
 /** Checks that imported releases keep their order, and displace those of the store only if no actor depends on them. */
-export async function assertMergesReleases(store: Importer, engine: ReleaseStore): Promise<void> {
+export async function assertMergesReleases(store: Importer, engine: CodeVersionStore): Promise<void> {
   const importing = (lines: string[]) => store.import(new Blob([[START_1, ...lines, END_1].join("\n")]).stream());
   const release = (id: string, n: number) => `{"kind":"k","release":"${id}","version":0,"data":{"n":${n}}}`;
   for (const id of ["hosted", "both"]) await engine.addRelease("k", { id, version: 0, text: '{"n":0}' });

@@ -2,10 +2,10 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../../../src/durable/common/limits.ts";
-import type { PlacedEvent } from "../../../../src/durable/store/batch.ts";
+import type { PositionedEvent } from "../../../../src/durable/store/batch.ts";
 import { type RunChange, type RunRange, STATUSES } from "../../../../src/durable/store/runs.ts";
 import { type DueTimer, type ExclusiveStore, isLastPage } from "../../../../src/durable/store/store.ts";
-import { type AnsweredRow, DELETED, type TellRow, type Turn } from "../../../../src/durable/store/turn.ts";
+import { DELETED, type IdempotencyRecord, type TellRow, type Turn } from "../../../../src/durable/store/turn.ts";
 import { batch, event, state, turn, Writer } from "../engines.ts";
 import { ROW_RULES } from "./row_rules.ts";
 
@@ -18,7 +18,7 @@ function rule(...rule: typeof STORE_RULES[number]): void {
 
 const NOBODY = { state: undefined, snapshot: undefined, events: [], timers: [] };
 
-const answer = (id: string, at: number, text = "1"): AnsweredRow => ({
+const answer = (id: string, at: number, text = "1"): IdempotencyRecord => ({
   id,
   content: "c",
   answer: `{"reply":"${text}"}`,
@@ -302,7 +302,7 @@ async function pages<Row extends { readonly text: string }>(
 
 async function checkPages(engine: ExclusiveStore, count: number): Promise<readonly number[]> {
   const seqs = Array.from({ length: count }, (_, at) => at + 1);
-  const events = await pages((after: PlacedEvent | undefined) => engine.eventsAfter("k/a", after?.seq ?? 0));
+  const events = await pages((after: PositionedEvent | undefined) => engine.eventsAfter("k/a", after?.seq ?? 0));
   assertEquals(events.flat().map(({ seq }) => seq), seqs);
   assertEquals((await engine.load("k/a")).events.map(({ seq }) => seq), events[0]!.map(({ seq }) => seq));
   const tells = await pages((after: TellRow | undefined) => engine.tells(after));

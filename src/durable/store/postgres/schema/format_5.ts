@@ -17,7 +17,7 @@ export function startHash(entityId: string): string {
 }
 
 /** The id under which `cinema.answered` keeps the idempotency key of a row. */
-export function answerId(idempotencyKey: string): string {
+export function idempotencyRecordId(idempotencyKey: string): string {
   return `'inbox ' || encode(sha256(convert_to(${idempotencyKey}, 'UTF8')), 'hex')`;
 }
 
@@ -45,7 +45,7 @@ create or replace function cinema.post(verb text, kind text, key text, value tex
 language plpgsql ${AS_OWNER} as $post$
 declare
   now_ms bigint := extract(epoch from clock_timestamp()) * 1000;
-  answer_id text := ${answerId("idempotency_key")};
+  answer_id text := ${idempotencyRecordId("idempotency_key")};
   hash text;
 begin
   if verb is null or verb not in ('start', 'tell', 'cancel') then

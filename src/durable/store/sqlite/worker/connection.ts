@@ -17,7 +17,7 @@ import { FileWatch, type Suffix } from "./watch.ts";
 /** The busy timeout: how long to wait for another program's transaction. */
 const BUSY_MS = 5_000;
 /** How long to wait for other connections to close when this one needs exclusive access. */
-const ALONE_MS = 300;
+const EXCLUSIVE_WAIT_MS = 300;
 /** The minimum time between two checks of the files before writes. A check takes longer than a statement. */
 const CHECK_INTERVAL_MS = 50;
 /** The time between two checks of the files while nothing is written. */
@@ -65,9 +65,9 @@ export class FileConnection {
   }
 
   /** Throws if the file has hard links and another connection, because each name gets its own WAL and lock file. */
-  checkOtherNames(): void {
+  checkHardLinks(): void {
     const names = infoOf(this.#path)?.names ?? 1;
-    if (names === 1 || this.#isAlone(ALONE_MS)) return;
+    if (names === 1 || this.#isOnlyConnection(EXCLUSIVE_WAIT_MS)) return;
     const cause = `the file has ${names} hard links and is in use, and two names would not share one log`;
     throw fileError("Locked", `${cause}; close the other connections, or use a symbolic link or a copy`);
   }
@@ -121,7 +121,7 @@ export class FileConnection {
     // This connection still has the old WAL open, so a checkpoint saves all its commits.
     if (this.emptyLog(isFirstAttempt ? waitMs : 0)) this.#log = "saved";
     // Reconnect only if no other connection is open. It would keep the old WAL index, and share no locks with new ones.
-    if (this.#log !== "saved" || !this.#isAlone(isFirstAttempt ? ALONE_MS : 0)) {
+    if (this.#log !== "saved" || !this.#isOnlyConnection(isFirstAttempt ? EXCLUSIVE_WAIT_MS : 0)) {
       throw this.#lostLogError(lost ?? "-wal");
     }
     this.#checkNoRivalLog();
@@ -220,7 +220,7 @@ export class FileConnection {
   }
 
   /** Whether no other connection has the file open, in this process or another one, by whatever name. */
-  #isAlone(waitMs: number): boolean {
+  #isOnlyConnection(waitMs: number): boolean {
     // Read in normal locking mode first, so that SQLite can release the exclusive lock, which it does at the next read.
     const read = "select count(*) from sqlite_schema";
     this.run([read, "pragma locking_mode = exclusive"]);

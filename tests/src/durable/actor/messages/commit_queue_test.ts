@@ -6,8 +6,8 @@ import { upTo } from "../../workers.ts";
 
 /** How many asks that may take 1.5 s pass after a commit of a second. */
 async function admittedAfter(turns: number): Promise<number> {
-  const [clock, gate] = [new ManualClock(), { waiting: 0, pace: new CommitSpeedMeter() }];
-  gate.pace.ended(1_000, turns);
+  const [clock, gate] = [new ManualClock(), { waiting: 0, commitSpeed: new CommitSpeedMeter() }];
+  gate.commitSpeed.ended(1_000, turns);
   const line = new CommitQueue(gate as never, clock);
   for (const _ of upTo(200)) {
     line.enter({ onFailure: () => {} } as never, 1_500).then(() => {

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/assert";
 import { ask, AskTimeoutError, MailboxFullError } from "../../../../../mod.ts";
 import { ASKS_MAX } from "../../../../../remote/limits.ts";
-import { TOLD_ACTORS_MAX } from "../../../../../src/durable/actor/limits.ts";
+import { STARTED_BY_SEND_MAX } from "../../../../../src/durable/actor/limits.ts";
 import { CROWD, CROWDED_IDLE_MS } from "../../../../../src/durable/host/limits.ts";
 import { DurableMethodActor, entity, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
 import { REMOTE_ASKS_MAX } from "../../../../../src/durable/sharding/limits.ts";
@@ -203,7 +203,7 @@ Deno.test("an async handler can tell more actors than the concurrency limit of d
   await using process = await start(0);
   class Sender extends DurableMethodActor<{ sent: number }> {
     async fan(): Promise<number> {
-      for (const id of upTo(TOLD_ACTORS_MAX + 1)) {
+      for (const id of upTo(STARTED_BY_SEND_MAX + 1)) {
         await process.entities.at(Workers, `${id}`).doSend({ type: "count", id });
       }
       return ++this.state.sent;

@@ -11,7 +11,7 @@ import {
 } from "@std/assert";
 import { ActorFailedError, ActorSystem, HandlerTimeoutError, type Message, Rejection } from "../../../../../mod.ts";
 import { systemClock } from "../../../../../src/base/clock.ts";
-import { HELD_ROWS_LENGTH_MAX, RECENT_ROWS_LENGTH_MAX } from "../../../../../src/durable/collection/limits.ts";
+import { ASYNC_ROWS_LENGTH_MAX, RECENT_ROWS_LENGTH_MAX } from "../../../../../src/durable/collection/limits.ts";
 import {
   Collection,
   DurableActor,
@@ -532,7 +532,7 @@ Deno.test("the total size of rows held by waiting async handlers is bounded", as
     await world.sleep(100);
     held -= 8e6;
   });
-  assert(most > HELD_ROWS_LENGTH_MAX / 2 && most < 48e6, `${most} characters were held`);
+  assert(most > ASYNC_ROWS_LENGTH_MAX / 2 && most < 48e6, `${most} characters were held`);
 });
 
 Deno.test("the error of a handler's own ask is a failure of that handler", async () => {

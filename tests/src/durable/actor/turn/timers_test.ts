@@ -242,8 +242,8 @@ Deno.test("of the overdue timers that run before a message, only a rejected one 
 Deno.test("a queued message keeps its noted time of arrival when further timers run before it", () => {
   const timers = new ActorTimers();
   const mailbox = (taken: number, queued: number) => ({ taken, queued }) as Parameters<ActorTimers["arrivalIn"]>[0];
-  timers.noteWaiting(mailbox(1, 2), 100);
-  timers.noteWaiting(mailbox(2, 5), 200);
+  timers.recordArrivals(mailbox(1, 2), 100);
+  timers.recordArrivals(mailbox(2, 5), 200);
   assertEquals(timers.arrivalIn(mailbox(3, 4))?.sentAt, 100);
   assertEquals(timers.arrivalIn(mailbox(4, 3)), undefined);
 });

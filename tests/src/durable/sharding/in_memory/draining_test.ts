@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { Actor, type Context, HandlerAbandonedError, type Message } from "../../../../../mod.ts";
 import { DurableActor, type DurableContext, Entities, entity } from "../../../../../src/durable/mod.ts";
-import { LEASE_MS, TRIED_KEPT_MS } from "../../../../../src/durable/common/limits.ts";
+import { LEASE_MS, TRY_SEND_BUFFER_MS } from "../../../../../src/durable/common/limits.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { VirtualSystem } from "../../../../support/virtual.ts";
 import { Nodes } from "../nodes.ts";
@@ -76,11 +76,11 @@ Deno.test("a message of trySend() outlasts a slow handover", async () => {
   await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const { a, running } = await start(nodes, Infinity);
   const sender = await nodes.start("sender", () => {});
-  a.at(Workers, "ada").trySend({ type: "work", ms: 2 * TRIED_KEPT_MS });
+  a.at(Workers, "ada").trySend({ type: "work", ms: 2 * TRY_SEND_BUFFER_MS });
   a.close();
   await nodes.clock.advance(100);
   sender.at(Workers, "cy").trySend({ type: "work", ms: 0 });
-  await nodes.clock.advance(3 * TRIED_KEPT_MS);
+  await nodes.clock.advance(3 * TRY_SEND_BUFFER_MS);
   assertEquals(running, new Set(["ada@b", "bob@b", "cy@b"]));
 });
 

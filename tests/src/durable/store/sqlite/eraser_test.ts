@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { eraseStep } from "../../../../../src/durable/store/sqlite/eraser.ts";
-import { HeldFile } from "../../../../../src/durable/store/sqlite/held_file.ts";
+import { RawDatabaseFile } from "../../../../../src/durable/store/sqlite/raw_file.ts";
 import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
 
@@ -18,7 +18,7 @@ Deno.test("eraseStep() throws and changes nothing if a damaged page header decla
         create table note(text); insert into note values ('kept')`);
     }
     using stack = new DisposableStack();
-    const file = stack.adopt(new HeldFile(path), (held) => held.release());
+    const file = stack.adopt(new RawDatabaseFile(path), (held) => held.release());
     assertEquals(eraseStep(file, 1), "done");
 
     // The table is on page 3. Bytes 5 and 6 of a page say where its rows start.

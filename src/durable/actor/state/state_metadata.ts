@@ -6,10 +6,10 @@
 import type { StateRow } from "../../store/turn.ts";
 import type { Path } from "../../value/paths.ts";
 import { isFields } from "../../value/storable.ts";
-import type { Links } from "./state_codec.ts";
+import type { ObjectLinks } from "./state_codec.ts";
 
 /** A state's metadata, stored in the `missing` column of its row. */
-export interface Notes extends Links {
+export interface StateMetadata extends ObjectLinks {
   /** The fields of an initial state that this state has deleted, and that must not get their defaults again. */
   readonly deleted: readonly Path[];
   /** The id of the release whose defaults the state has; absent in rows of format 1. */
@@ -21,23 +21,23 @@ export interface Notes extends Links {
 }
 
 /** The text for a row's `missing`. Code that knows only format 1 reads the paths, and skips the object after them. */
-export function encodeNotes({ deleted, release, isLoose, isOrigin, same, bare }: Notes): string {
+export function encodeStateMetadata({ deleted, release, isLoose, isOrigin, same, bare }: StateMetadata): string {
   if ((isLoose ?? isOrigin ?? same ?? bare) === undefined && deleted.length === 0) {
     // The fast path, which most turns take.
     return release === undefined ? "" : `[{"release":"${release}"}]`;
   }
   return JSON.stringify([
     ...deleted,
-    { release, isLoose, isOrigin, same, bare } satisfies Record<Exclude<keyof Notes, "deleted">, unknown>,
+    { release, isLoose, isOrigin, same, bare } satisfies Record<Exclude<keyof StateMetadata, "deleted">, unknown>,
   ]);
 }
 
 /** Caches the last parsed notes, because consecutive rows usually have the same ones. */
-let lastNotes: { readonly missing: string; readonly notes: Notes } = { missing: "", notes: { deleted: [] } };
+let lastParsed: { readonly missing: string; readonly notes: StateMetadata } = { missing: "", notes: { deleted: [] } };
 
 /** Parses the metadata of a state's row. */
-export function notesOf({ missing }: StateRow): Notes {
-  if (missing === lastNotes.missing) return lastNotes.notes;
+export function stateMetadataOf({ missing }: StateRow): StateMetadata {
+  if (missing === lastParsed.missing) return lastParsed.notes;
   const entries: unknown[] = missing === "" ? [] : JSON.parse(missing);
-  return (lastNotes = { missing, notes: { ...entries.find(isFields), deleted: entries.filter(Array.isArray) } }).notes;
+  return (lastParsed = { missing, notes: { ...entries.find(isFields), deleted: entries.filter(Array.isArray) } }).notes;
 }

@@ -2,10 +2,10 @@
 
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask } from "../../../../../mod.ts";
-import { AnsweredKeys } from "../../../../../src/durable/actor/messages/answered_keys.ts";
+import { IdempotencyCache } from "../../../../../src/durable/actor/messages/idempotency_cache.ts";
 import { idempotentTell } from "../../../../../src/durable/actor/messages/idempotent_tells.ts";
 import type { TurnContext } from "../../../../../src/durable/actor/turn/turn_context.ts";
-import type { AnsweredRow } from "../../../../../src/durable/store/turn.ts";
+import type { IdempotencyRecord } from "../../../../../src/durable/store/turn.ts";
 import {
   type DurableContextOf,
   DurableMethodActor,
@@ -155,8 +155,8 @@ for (const condition of ["a timer", "a timer that waits for a tell"] as const) {
 }
 
 Deno.test("lookUp() counts a waiting key once, and drops earlier long answers that no longer fit", async () => {
-  const [keys, ids] = [new AnsweredKeys(), ["a", "b", "c", "d"]];
-  const rowOf = (id: string) => ({ id, answer: "x".repeat(900_000) }) as AnsweredRow;
+  const [keys, ids] = [new IdempotencyCache(), ["a", "b", "c", "d"]];
+  const rowOf = (id: string) => ({ id, answer: "x".repeat(900_000) }) as IdempotencyRecord;
   for (const id of ids) keys.stored(rowOf(id));
   const keptAfter = async (id: string, ...waiting: string[]) => {
     await keys.lookUp(id, waiting, (id) => Promise.resolve(rowOf(id)));

@@ -1,9 +1,9 @@
 import { assertEquals } from "@std/assert";
-import { KnownRows } from "../../../../src/durable/collection/known_rows.ts";
+import { RowCache } from "../../../../src/durable/collection/row_cache.ts";
 import { test } from "../../../support/pure.ts";
 
 test("a row that keeps its value counts its text twice towards the size of the cache, until it is deleted", () => {
-  const cache = new KnownRows(0);
+  const cache = new RowCache(0);
   const row = { key: "a", version: 0, text: '{"id":"a"}' };
   const empty = cache.length;
   cache.put("a", row);

@@ -7,7 +7,7 @@ import { pathOf } from "../store/sqlite/path.ts";
 import { platform } from "./platform.ts";
 
 /** Where entities keep their data. */
-export type Where =
+export type StoreLocation =
   | { readonly is: "memory" }
   | { readonly is: "sqlite"; readonly path: string }
   | { readonly is: "postgres"; readonly url: string };
@@ -19,7 +19,7 @@ const EXPECTED = "pass the path of a SQLite file or a postgres:// URL";
  *
  * @throws {TypeError} If the value is neither, or looks like a mistake.
  */
-export function whereOf(given: unknown): Where {
+export function parseStoreLocation(given: unknown): StoreLocation {
   const text = given instanceof URL ? given.href : given;
   // A template literal turns an unset variable into the string "undefined" or "null".
   if (text === undefined || text === null || text === "" || text === "undefined" || text === "null") {
@@ -61,15 +61,15 @@ export function whereOf(given: unknown): Where {
 }
 
 /** The parameters of a URL that select a store. The others only say how to connect to it. */
-const SELECTING = ["host", "port", "dbname", "user", "schema", "options"];
+const IDENTIFYING_PARAMETERS = ["host", "port", "dbname", "user", "schema", "options"];
 
 /** Returns a stable identity for a store, which does not depend on the password or the connection settings. */
-export function storeIdentityOf(where: Where): string | undefined {
+export function storeIdentityOf(where: StoreLocation): string | undefined {
   if (where.is === "memory") return undefined;
   if (where.is === "sqlite") return platform().absolutePath(where.path);
   // The user name is part of the identity, because connection poolers use it to select the tenant.
   const [, user = "", target, query] = /:\/\/(?:([^:/?]*)[^/?]*@)?([^?]*)(.*)/s.exec(where.url.trimEnd())!;
   const parameters = new URLSearchParams(query);
   parameters.delete("schema", "public");
-  return JSON.stringify([user, target, ...SELECTING.map((name) => parameters.get(name))]);
+  return JSON.stringify([user, target, ...IDENTIFYING_PARAMETERS.map((name) => parameters.get(name))]);
 }

@@ -24,13 +24,13 @@ interface Handle {
 const handles: Set<Handle> = new Set();
 
 /** The files that belong to a store that is open, or is being opened. */
-const inUse: Set<HeldFile> = new Set();
+const inUse: Set<RawDatabaseFile> = new Set();
 
 /** Loads `node:fs`, which Deno has too, on first use. Most stores never need it. */
 const fs = () => process.getBuiltinModule("node:fs");
 
 /** Raw access to a database file that preserves SQLite's POSIX locks. The file is opened on first use. */
-export class HeldFile implements Readable {
+export class RawDatabaseFile implements Readable {
   readonly path: string;
   #handle: Handle | undefined;
 
@@ -78,7 +78,7 @@ export class HeldFile implements Readable {
 
 function handleOf(path: string): Handle {
   const id = platformFiles().identify(path);
-  const handle = handles.values().find((kept) => kept.path === path && kept.id === id) ??
+  const handle = handles.values().find((existing) => existing.path === path && existing.id === id) ??
     { descriptor: fs().openSync(path, "r+"), path, id };
   handles.add(handle);
   return handle;

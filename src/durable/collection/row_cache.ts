@@ -13,13 +13,13 @@ export interface CachedRow extends CollectionRow {
 }
 
 /** The result of a cache lookup: the row, `null` if it is known not to exist, or `undefined` on a miss. */
-export type KnownRow = CachedRow | null | undefined;
+export type CacheLookup = CachedRow | null | undefined;
 
 /**
  * The cache of one collection: rows, keys known to be absent, and fully cached key ranges. The cache includes
  * uncommitted writes, so it is never older than the store and takes precedence over it.
  */
-export class KnownRows {
+export class RowCache {
   /** The number of rows in the collection. Undefined after a write to an uncached key, which may be new or not. */
   size: number | undefined;
   /** The size of the cache in characters, including the overhead of each entry. */
@@ -36,20 +36,20 @@ export class KnownRows {
     this.#edges = size === 0 ? ["", END] : [];
   }
 
-  get(key: string): KnownRow {
+  get(key: string): CacheLookup {
     const row = this.#rows.get(key);
     return row === undefined && this.#isCovered(key) ? null : row;
   }
 
   /** Overwrites the cache entry for a key. */
-  put(key: string, row: KnownRow): void {
+  put(key: string, row: CacheLookup): void {
     const old = this.#rows.get(key);
-    const kept = row === null && this.#isCovered(key) ? undefined : row;
-    this.length += lengthOf(key, kept) - lengthOf(key, old);
-    if (kept === undefined) this.#rows.delete(key);
-    else this.#rows.set(key, kept);
-    if (kept && !old) this.#keys?.add(key);
-    else if (old && !kept) this.#keys?.delete(key);
+    const entry = row === null && this.#isCovered(key) ? undefined : row;
+    this.length += lengthOf(key, entry) - lengthOf(key, old);
+    if (entry === undefined) this.#rows.delete(key);
+    else this.#rows.set(key, entry);
+    if (entry && !old) this.#keys?.add(key);
+    else if (old && !entry) this.#keys?.delete(key);
   }
 
   /** Caches a row read from the store, unless the key is already cached. Returns whether the key has a row. */
@@ -96,7 +96,7 @@ export class KnownRows {
   }
 }
 
-function lengthOf(key: string, row: KnownRow): number {
+function lengthOf(key: string, row: CacheLookup): number {
   if (row === undefined) return 0;
   // A row's value takes about as much memory as its text.
   const copies = row?.value === undefined ? 1 : 2;

@@ -4,31 +4,31 @@
  */
 
 import { COMMIT_LENGTH_MAX } from "../../common/limits.ts";
-import type { AnsweredRow } from "../../store/turn.ts";
-import { ANSWERS_REMEMBERED_MAX, CACHED_ANSWER_LENGTH_MAX } from "../limits.ts";
+import type { IdempotencyRecord } from "../../store/turn.ts";
+import { CACHED_IDEMPOTENCY_RECORDS_MAX, CACHED_REPLY_LENGTH_MAX } from "../limits.ts";
 
 /** How many lookups must find no answer before keys are assumed to be new again. */
-const DOUBTS = 100;
+const LOOKUPS_AFTER_DUPLICATE = 100;
 
 /**
  * Caches an actor's answers by idempotency key: the uncommitted ones, and the latest stored ones. The store has all of
  * them, and rejects duplicates. Of a long answer only the key is cached, and a duplicate reads the text from the store.
  */
-export class AnsweredKeys {
+export class IdempotencyCache {
   /** The total length of the committed answers that are cached. */
   length = 0;
-  readonly #pending: Map<string, AnsweredRow> = new Map();
+  readonly #pending: Map<string, IdempotencyRecord> = new Map();
   /** Committed answers by key. For an answer that is too long to cache, only its length is kept. */
-  readonly #stored: Map<string, AnsweredRow | number> = new Map();
+  readonly #stored: Map<string, IdempotencyRecord | number> = new Map();
   /** The long answers that recent lookups have read, until no message waits any more. */
-  #fetched: Map<string, AnsweredRow> | undefined;
+  #fetched: Map<string, IdempotencyRecord> | undefined;
   /** How many more messages look their key up in the store before they are handled. */
-  #doubts = 0;
+  #lookupsLeft = 0;
   /** The last key that was looked up. */
   #lookedUpId: string | undefined;
 
   /** The cached answer, if any. A long one is available only between its lookup and `dropFetched`. */
-  get(id: string): AnsweredRow | undefined {
+  get(id: string): IdempotencyRecord | undefined {
     const known = this.#pending.get(id) ?? this.#stored.get(id);
     return typeof known === "number" ? this.#fetched?.get(id) : known;
   }
@@ -39,19 +39,19 @@ export class AnsweredKeys {
   }
 
   /** Caches an answer that is not committed yet. */
-  add(row: AnsweredRow): void {
+  add(row: IdempotencyRecord): void {
     this.#pending.set(row.id, row);
   }
 
   /** Marks an answer as stored. */
-  stored(row: AnsweredRow): void {
+  stored(row: IdempotencyRecord): void {
     const { id, answer: { length } } = row;
     if (this.#pending.get(id) === row) this.#pending.delete(id);
     this.#forget(id);
-    const isCached = length <= CACHED_ANSWER_LENGTH_MAX;
+    const isCached = length <= CACHED_REPLY_LENGTH_MAX;
     this.#stored.set(id, isCached ? row : length);
     if (isCached) this.length += length;
-    if (this.#stored.size > ANSWERS_REMEMBERED_MAX) this.#forget(this.#stored.keys().next().value!);
+    if (this.#stored.size > CACHED_IDEMPOTENCY_RECORDS_MAX) this.#forget(this.#stored.keys().next().value!);
   }
 
   /** Drops uncommitted answers when the actor is reloaded. */
@@ -63,13 +63,13 @@ export class AnsweredKeys {
    * Called when the store rejects a duplicate key that was not cached. More duplicates are likely, and each rejection
    * makes the actor's later turns run again, so the next keys are looked up first.
    */
-  doubt(): void {
-    this.#doubts = DOUBTS;
+  expectDuplicates(): void {
+    this.#lookupsLeft = LOOKUPS_AFTER_DUPLICATE;
   }
 
   /** Whether to ask the store for the answer before a message is handled. */
-  isInDoubt(id: string): boolean {
-    return typeof this.#stored.get(id) === "number" || (this.#doubts > 0 && this.#lookedUpId !== id);
+  needsLookup(id: string): boolean {
+    return typeof this.#stored.get(id) === "number" || (this.#lookupsLeft > 0 && this.#lookedUpId !== id);
   }
 
   /**
@@ -79,24 +79,24 @@ export class AnsweredKeys {
   async lookUp(
     id: string,
     waiting: readonly string[],
-    read: (id: string) => Promise<AnsweredRow | undefined>,
+    read: (id: string) => Promise<IdempotencyRecord | undefined>,
   ): Promise<void> {
-    let room = COMMIT_LENGTH_MAX;
+    let lengthLeft = COMMIT_LENGTH_MAX;
     const ahead = [...new Set(waiting)].filter((other) => {
       const length = this.#stored.get(other);
-      return typeof length === "number" && (room -= length) >= 0;
+      return typeof length === "number" && (lengthLeft -= length) >= 0;
     });
     const ids = [...new Set([id, ...ahead])];
     const rows = await Promise.all(ids.map(read));
     this.#lookedUpId = id;
     // Duplicates that were rolled back are not among those `waiting`, so earlier answers stay for as long as they fit.
-    for (const { answer } of this.#fetched?.values() ?? []) room -= answer.length;
-    if (this.#fetched === undefined || room < 0) this.#fetched = new Map();
-    if (rows[0] === undefined) this.#doubts--;
+    for (const { answer } of this.#fetched?.values() ?? []) lengthLeft -= answer.length;
+    if (this.#fetched === undefined || lengthLeft < 0) this.#fetched = new Map();
+    if (rows[0] === undefined) this.#lookupsLeft--;
     for (const [at, row] of rows.entries()) {
       if (row === undefined) this.#forget(ids[at]!);
       else this.stored(row);
-      if (row !== undefined && row.answer.length > CACHED_ANSWER_LENGTH_MAX) this.#fetched.set(row.id, row);
+      if (row !== undefined && row.answer.length > CACHED_REPLY_LENGTH_MAX) this.#fetched.set(row.id, row);
     }
   }
 

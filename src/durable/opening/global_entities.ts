@@ -17,11 +17,11 @@ const DEPTH_MAX = 3;
 const BREADTH_MAX = 50;
 
 /** Searches the globals until it finds the entities, or they are closed. It does not keep the process alive. */
-export function warnIfKept(entities: object, isClosed: () => boolean): void {
+export function warnIfGlobal(entities: object, isClosed: () => boolean): void {
   backgroundClock.schedule(SEARCH_INTERVAL_MS, () => {
     if (isClosed()) return;
     const name = Reflect.ownKeys(globalThis).find((name) => holds(dataOf(globalThis, name), entities, DEPTH_MAX));
-    if (name === undefined) return warnIfKept(entities, isClosed);
+    if (name === undefined) return warnIfGlobal(entities, isClosed);
     warn(
       "stale-code",
       String(name),
