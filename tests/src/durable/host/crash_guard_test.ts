@@ -217,6 +217,17 @@ test("orderly closes, errors, and kills after 10 s make no projection a suspect"
   assertEquals(service.suspectLines, []);
 });
 
+test("orderly closes during a scan make no index build a suspect", async () => {
+  using service = await Service.with(40, 16);
+  service.hangsAtLoads = true;
+  for (let starts = 0; starts < 5; starts++) {
+    await service.launch(({ entities }) => hostUploads(entities, () => {}));
+    await service.advance(1_000);
+    await service.stop();
+  }
+  assertEquals(service.suspectLines, []);
+});
+
 test("close() ends the wait of a suspect projection or index build, which then runs no code", async () => {
   const indexing = ({ entities, die }: Life) => hostUploads(entities, die);
   for (const program of [projecting((_, { die }) => die()), indexing]) {
