@@ -8,10 +8,13 @@ import { MessageRouter, protocol, RemoteClient, RemoteServer } from "../../remot
 import { Entities, entity } from "../../src/durable/mod.ts";
 import { test } from "../support/pure.ts";
 import { recordLog } from "../support/recorded_log.ts";
+import "../support/dirty_buffers.ts";
 
 class Desk extends MethodActor {
-  constructor(readonly lines: number[] = []) {
+  readonly #lines: number[];
+  constructor(lines: number[] = []) {
     super();
+    this.#lines = lines;
   }
   wait(): LateReply<string> {
     return new LateReply();
@@ -20,7 +23,7 @@ class Desk extends MethodActor {
     return "pong";
   }
   write({ line }: { line: number }): void {
-    this.lines.push(line);
+    this.#lines.push(line);
   }
 }
 const DeskProtocol = protocol(Desk, ["wait", "ping"]);

@@ -31,12 +31,15 @@ class Boss extends MethodActor {
 const Bosses = protocol(Boss, ["result"]);
 
 class Job extends MethodActor {
-  constructor(readonly cluster: ClusterClient) {
+  readonly #cluster: ClusterClient;
+
+  constructor(cluster: ClusterClient) {
     super();
+    this.#cluster = cluster;
   }
 
   report({ name }: { name: string }, ctx: ContextOf<Job>): void {
-    const boss = this.cluster.remoteAddr(name, Bosses);
+    const boss = this.#cluster.remoteAddr(name, Bosses);
     for (const text of ["one", "two", "three"]) boss.doSend({ type: "result", text });
     ctx.stop();
   }
@@ -48,14 +51,16 @@ class Job extends MethodActor {
 }
 
 class Agency extends MethodActor {
+  readonly #cluster: ClusterClient;
   #last!: AddrOf<Job>;
 
-  constructor(readonly cluster: ClusterClient) {
+  constructor(cluster: ClusterClient) {
     super();
+    this.#cluster = cluster;
   }
 
   hire(_: object, ctx: ContextOf<Agency>): AddrOf<Job> {
-    this.#last = ctx.spawnChild(() => new Job(this.cluster));
+    this.#last = ctx.spawnChild(() => new Job(this.#cluster));
     return this.#last;
   }
 
@@ -206,7 +211,7 @@ async function forwardFromNewcomer(seed: number): Promise<number> {
   await startNode(sim, "a", ({ node, system }) => node.register("broker", system.spawn(() => new Broker()), Brokers));
   // This node has no names, so the newcomer does not wait for it during its join.
   const b = await startNode(sim, "b", ({ node }) => node.expose(Job, ["run"]));
-  await sim.run(ask(b.client.remoteAddr("broker", Brokers)).offer({ job: b.system.spawn(() => new Job()) }));
+  await sim.run(ask(b.client.remoteAddr("broker", Brokers)).offer({ job: b.system.spawn(() => new Job(b.client)) }));
   await sim.advance(5_000);
   sim.setDelay([150, 150], ["new"], ["b"]);
   const { client, system } = await startNode(sim, "new", ({ node }) => node.expose(Boss, ["result"]));

@@ -7,6 +7,7 @@ import { MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../re
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { test } from "../../support/pure.ts";
+import "../../support/dirty_buffers.ts";
 
 class Greeter extends MethodActor {
   greet(): string {

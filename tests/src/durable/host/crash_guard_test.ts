@@ -222,7 +222,7 @@ test("orderly closes during a scan make no index build a suspect", async () => {
   service.hangsAtLoads = true;
   for (let starts = 0; starts < 5; starts++) {
     await service.launch(({ entities }) => hostUploads(entities, () => {}));
-    await service.advance(1_000);
+    await service.advance(3_000);
     await service.stop();
   }
   assertEquals(service.suspectLines, []);
