@@ -65,7 +65,11 @@ async function check(): Promise<void> {
   await using upgraded = await open(path, 25 * MINUTE);
   await upgraded.clock.advance(10 * MINUTE);
   assertEquals(upgraded.runs.splice(0), ["kept 10", "kept 20", "kept 30"]);
-  await upgraded.schedule("paused").resume();
+  // The old `pause` has left an overdue time in the plan, which must be neither shown nor caught up.
+  const paused = upgraded.schedule("paused");
+  assertEquals((await paused.status())!.next, undefined);
+  await paused.set({ every: 20 * MINUTE, missed: "all" });
+  await paused.resume();
   await upgraded.clock.advance(10 * MINUTE);
   assertEquals(upgraded.runs.sort(), ["kept 40", "paused 40"]);
   console.log("ok: 0c5005b8 starts no run of an interval, which continues after the upgrade");
