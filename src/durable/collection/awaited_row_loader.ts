@@ -16,7 +16,7 @@ import { type CacheMiss, type InvocationRows, tooManyReads } from "./invocation_
 export class AwaitedRowLoader {
   readonly #source: RowSource;
   readonly #entityId: string;
-  readonly #loading: RowLoader;
+  readonly #loader: RowLoader;
   /** The number of loaded characters that are currently charged to the `RowBudget`. */
   #chargedLength = 0;
   #isOver = false;
@@ -24,19 +24,19 @@ export class AwaitedRowLoader {
   constructor(source: RowSource, entityId: string) {
     this.#source = source;
     this.#entityId = entityId;
-    this.#loading = new RowLoader(source, entityId, () => this.#waitForBudget());
+    this.#loader = new RowLoader(source, entityId, () => this.#waitForBudget());
   }
 
   /** Loads the missing rows into the caches. Returns an error if the turn has exceeded its load limit. */
   async load(misses: readonly CacheMiss[], run: InvocationRows, cache: RowCaches): Promise<RangeError | undefined> {
     try {
       for (const [name, missesOfName] of Map.groupBy(misses, ({ name }) => name)) {
-        if (this.#loading.isExhausted) return tooManyReads(name);
+        if (this.#loader.isExhausted) return tooManyReads(name);
         await this.#loadCollection(missesOfName, run, cache.get(name));
       }
       return undefined;
     } finally {
-      this.#loading.end();
+      this.#loader.end();
       this.#chargeBudget();
     }
   }
@@ -50,14 +50,14 @@ export class AwaitedRowLoader {
   async #loadCollection(misses: readonly CacheMiss[], run: InvocationRows, known: RowCache): Promise<void> {
     const first = misses[0]!;
     const keys = misses.flatMap(({ asked, keys = [] }) => asked === "size" ? [] : keys);
-    await this.#loading.load({ name: first.name, asked: keys, keys, reads: 0, rows: 0 }, known);
-    for (const miss of misses) if (miss.span !== undefined) await this.#loading.load(miss, known);
+    await this.#loader.load({ name: first.name, asked: keys, keys, reads: 0, rows: 0 }, known);
+    for (const miss of misses) if (miss.span !== undefined) await this.#loader.load(miss, known);
     const count = misses.find(({ asked }) => asked === "size");
     if (count === undefined) return;
     if (count.needsSize) known.size = sizeIn(await this.#source.store.collections(this.#entityId), count.name);
     // The cache holds the turn's own writes to these keys, so load their stored rows into a temporary cache.
     const stored = new RowCache(undefined);
-    await this.#loading.load(count, stored);
+    await this.#loader.load(count, stored);
     run.correctSize(count.name, stored);
   }
 
@@ -69,7 +69,7 @@ export class AwaitedRowLoader {
 
   #chargeBudget(): void {
     if (this.#isOver) return;
-    this.#source.rowBudget.hold(this.#loading.length - this.#chargedLength);
-    this.#chargedLength = this.#loading.length;
+    this.#source.rowBudget.hold(this.#loader.length - this.#chargedLength);
+    this.#chargedLength = this.#loader.length;
   }
 }

@@ -15,8 +15,8 @@ export interface EvictableCache {
 /** Limits the total size of the row caches, by evicting idle caches in LRU order. */
 export class RowBudget {
   /** A turn that loads rows keeps them until it ends, so the number of such turns is limited. */
-  readonly loadings: Semaphore = new Semaphore(LOADING_TURNS_MAX);
-  readonly largeLoadings: Semaphore = new Semaphore(LARGE_LOADING_TURNS_MAX);
+  readonly loadPermits: Semaphore = new Semaphore(LOADING_TURNS_MAX);
+  readonly largeLoadPermits: Semaphore = new Semaphore(LARGE_LOADING_TURNS_MAX);
   readonly #lengthMax: number;
   readonly #evictable: Set<EvictableCache> = new Set();
   #length = 0;

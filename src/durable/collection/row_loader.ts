@@ -33,7 +33,7 @@ export class RowLoader {
   readonly #source: RowSource;
   readonly #entityId: string;
   readonly #waitForCapacity: (() => Promise<void> | undefined) | undefined;
-  /** The number of semaphore permits held: 0, 1 (from `loadings`) or 2 (also from `largeLoadings`). */
+  /** The number of semaphore permits held: 0, 1 (from `loadPermits`) or 2 (also from `largeLoadPermits`). */
   #permits = 0;
   /** The characters loaded so far and their limit. Both include rows that the handler does not read. */
   #length = 0;
@@ -63,7 +63,7 @@ export class RowLoader {
   }
 
   /** Counts a handler invocation that missed the cache. Returns an error if the turn has exceeded a load limit. */
-  refusal({ miss, rows, length }: InvocationRows, messageType: string): RangeError | undefined {
+  checkLimits({ miss, rows, length }: InvocationRows, messageType: string): RangeError | undefined {
     const { name, reads } = miss!;
     if (this.isExhausted) return tooManyReads(name);
     this.#lengthMax = Math.min(this.#length - length, ROWS_LENGTH_MAX) + ROWS_LENGTH_MAX;
@@ -109,9 +109,9 @@ export class RowLoader {
 
   /** Releases the loader's semaphore permits. */
   end(): void {
-    const { loadings, largeLoadings } = this.#source.rowBudget;
-    if (this.#permits > 0) loadings.release();
-    if (this.#permits > 1) largeLoadings.release();
+    const { loadPermits, largeLoadPermits } = this.#source.rowBudget;
+    if (this.#permits > 0) loadPermits.release();
+    if (this.#permits > 1) largeLoadPermits.release();
     this.#permits = 0;
   }
 
@@ -152,11 +152,11 @@ export class RowLoader {
   async #read(
     read: (lengthMax: number) => Promise<readonly CollectionRow[]>,
   ): Promise<{ readonly rows: readonly CollectionRow[]; readonly isCut: boolean }> {
-    const { loadings, largeLoadings } = this.#source.rowBudget;
+    const { loadPermits, largeLoadPermits } = this.#source.rowBudget;
     const isLarge = this.#length >= SMALL_LOAD_LENGTH;
     for (;;) {
       for (; this.#permits < (isLarge ? 2 : 1); this.#permits++) {
-        const queued = (this.#permits === 0 ? loadings : largeLoadings).acquire();
+        const queued = (this.#permits === 0 ? loadPermits : largeLoadPermits).acquire();
         if (queued !== undefined) await queued;
       }
       const room = this.#waitForCapacity?.();

@@ -6,7 +6,7 @@
 /** The timing of inbox polling. While the inbox is idle, a node polls once per heartbeat. */
 export const INBOX_TIMING = {
   /** The polling interval while rows are arriving. It applies until `busyForMs` after the last row. */
-  busyLookMs: 40,
+  busyPollMs: 40,
   busyForMs: 10_000,
   /** How long the other hosts of a kind wait before they forward rows that the primary host has not. */
   stepInMs: 2_000,

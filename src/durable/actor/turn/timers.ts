@@ -59,7 +59,7 @@ export class ActorTimers {
     return this.#byName.get(name);
   }
 
-  /** Replaces all timers by those that were read from the store. Timers that were marked by `pass` stay marked. */
+  /** Replaces all timers by those that were read from the store. Timers that were marked by `skip` stay marked. */
   reset(timers: readonly TimerRow[]): void {
     this.#byName.clear();
     this.#queuedArrival = undefined;
@@ -91,7 +91,7 @@ export class ActorTimers {
   }
 
   /** Stops a timer that survived its handler from running ahead of every message. Its own delivery still runs it. */
-  pass(timer: TimerRow): void {
+  skip(timer: TimerRow): void {
     if (this.#byName.get(timer.name) === timer) (this.#skipped ??= new Map()).set(timer.name, timer.dueAt);
   }
 
@@ -107,7 +107,7 @@ export class ActorTimers {
     return saved;
   }
 
-  /** The earliest timer that `pass` has not marked; undefined if that timer was set after `mark`. */
+  /** The earliest timer that `skip` has not marked; undefined if that timer was set after `mark`. */
   firstDue(mark: number): TimerRow | undefined {
     for (let first; (first = this.#queue.peek()) !== undefined; this.#queue.pop()) {
       if (this.#isWaiting(first)) return first.order < mark ? first.timer : undefined;

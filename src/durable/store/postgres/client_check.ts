@@ -20,17 +20,17 @@ export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient
   const value: unknown = client;
   const { unsafe, savepoint, query, totalCount } = (value ?? {}) as Record<string, unknown>;
   if (typeof unsafe === "function") {
-    if (typeof savepoint === "function") throw refusal("a transaction");
+    if (typeof savepoint === "function") throw unsupportedClientError("a transaction");
     if (isBeforeVersion4(client as PostgresJsClient)) throw new TypeError(VERSION_3);
     return new PostgresJs(client as PostgresJsClient);
   }
   if (typeof query === "function") {
-    if (totalCount === undefined) throw refusal("a single connection, which does not reconnect,");
+    if (totalCount === undefined) throw unsupportedClientError("a single connection, which does not reconnect,");
     return new PgClient(client as PgPool);
   }
-  if (typeof value === "string" || value instanceof URL) throw refusal("a connection URL");
-  if (value instanceof Promise) throw refusal("a promise");
-  throw refusal(value === undefined || value === null ? `${value}` : `this ${typeof value}`);
+  if (typeof value === "string" || value instanceof URL) throw unsupportedClientError("a connection URL");
+  if (value instanceof Promise) throw unsupportedClientError("a promise");
+  throw unsupportedClientError(value === undefined || value === null ? `${value}` : `this ${typeof value}`);
 }
 
 /** Test values that a client's custom parsers and transforms are likely to alter. */
@@ -46,12 +46,14 @@ export async function checkClient(client: AnyPostgresClient, database: Statement
   const [row] = await database.ask("open a store", echo, SAMPLES);
   const isUnchanged = (sample: string | null, value: unknown): boolean => sample === (value ? `${value}` : value);
   const isSame = Array.isArray(row) && SAMPLES.every((sample, at) => isUnchanged(sample, row[at]));
-  if (!isSame) throw refusal("a client that changes the values of rows");
+  if (!isSame) throw unsupportedClientError("a client that changes the values of rows");
   // Skip the error test for the two known clients, because it would add an error to the server's log at each start.
   if (client.isKnown) return;
   const { fault } = await database.write("select 'a test of the client'::text::int", []);
   if (fault?.outcome === "unsent") throw storeError(`Cannot open a store in ${database.name}`, fault);
-  if (fault?.code !== "22P02") throw refusal("a client that reports errors in its own way, such as Bun's SQL,");
+  if (fault?.code !== "22P02") {
+    throw unsupportedClientError("a client that reports errors in its own way, such as Bun's SQL,");
+  }
 }
 
 /** Returns a warning if the client lacks internals that the store uses. The client must have run a statement. */
@@ -61,6 +63,6 @@ export function warningsAbout({ lacks }: AnyPostgresClient): readonly string[] {
   return [`its client lacks what the store needs: ${[...lacks].join("; ")}. ${advice}`];
 }
 
-function refusal(what: string): TypeError {
+function unsupportedClientError(what: string): TypeError {
   return new TypeError(`Cannot use ${what} as a PostgreSQL client: ${REMEDY}`);
 }

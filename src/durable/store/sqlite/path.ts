@@ -36,25 +36,27 @@ export function pathOf(given: string | URL): string {
   }
   const path = /^file:/i.test(text) ? pathOfUrl(text) : text;
   const mistake = MISTAKES.find(([pattern]) => pattern.test(path));
-  if (mistake !== undefined) throw refusal(text, mistake[1]);
+  if (mistake !== undefined) throw invalidPathError(text, mistake[1]);
   return path;
 }
 
 function pathOfUrl(url: string): string {
-  if (url.slice("file:".length).startsWith(":memory:")) throw refusal(url, MEMORY);
+  if (url.slice("file:".length).startsWith(":memory:")) throw invalidPathError(url, MEMORY);
   if (!/^file:([/\\]|[a-z]:)/i.test(url)) {
-    throw refusal(url, 'a file: URL is absolute; remove "file:" for a relative path');
+    throw invalidPathError(url, 'a file: URL is absolute; remove "file:" for a relative path');
   }
   const parsed = URL.parse(url);
-  if (parsed?.host !== "") throw refusal(url, 'after "file://" comes a host; write "file:///" or pass a plain path');
-  if (/[?#]/.test(url)) throw refusal(url, "it has a query or a fragment; remove that, or pass a plain path");
+  if (parsed?.host !== "") {
+    throw invalidPathError(url, 'after "file://" comes a host; write "file:///" or pass a plain path');
+  }
+  if (/[?#]/.test(url)) throw invalidPathError(url, "it has a query or a fragment; remove that, or pass a plain path");
   try {
     return decodeURIComponent(parsed.pathname).replace(/^\/(?=[a-z]:)/i, "");
   } catch {
-    throw refusal(url, 'it has a "%" that is not part of an escape; write "%25", or pass a plain path');
+    throw invalidPathError(url, 'it has a "%" that is not part of an escape; write "%25", or pass a plain path');
   }
 }
 
-function refusal(given: string, why: string): TypeError {
+function invalidPathError(given: string, why: string): TypeError {
   return new TypeError(`Cannot use ${JSON.stringify(given)} as a file: ${why}`);
 }
