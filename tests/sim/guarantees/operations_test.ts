@@ -54,7 +54,7 @@ function methodsOf(object: object): string[] {
 
 async function publicMethods(): Promise<string[]> {
   await using entities = await Entities.open();
-  const kind = workflow("job", () => {});
+  const kind = workflow("job", () => Promise.resolve());
   entities.host(kind);
   const objects = {
     Entities: entities,

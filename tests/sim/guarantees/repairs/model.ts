@@ -32,7 +32,7 @@ export interface State {
 }
 
 /** What a new run forgets of the previous one. */
-export const NEW_RUN = {
+export const NEW_RUN: Pick<State, "stage" | "retries" | "hasNextRun" | "begun" | "undoneFrom" | "skips" | "reason"> = {
   stage: 0,
   retries: 0,
   hasNextRun: false,
@@ -40,7 +40,7 @@ export const NEW_RUN = {
   undoneFrom: Infinity,
   skips: [],
   reason: undefined,
-} as const;
+};
 
 export const UNSTARTED: Omit<State, "key"> = {
   ...NEW_RUN,

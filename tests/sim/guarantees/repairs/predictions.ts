@@ -11,7 +11,7 @@ export interface Prediction {
   readonly state: State;
 }
 
-/** A rule returns the next state, the answer of a call that changes nothing, or undefined if the manual leaves it open. */
+/** Returns the next state, the answer of a call that changes nothing, or undefined if the manual leaves it open. */
 type Rule = (program: Program, state: State, move: Move) => State | false | "rejected" | undefined;
 
 const RULES: Readonly<Record<Verb, Rule>> = {

@@ -19,12 +19,12 @@ export const KINDS: Readonly<Record<Program["kind"], Workflow<Program, Result>>>
   repeatable: workflow<Program, Result>("repeatable"),
 };
 /** A child that never ends by itself. */
-export const Parcels: Workflow<void, void> = workflow("parcel", (_: void, { sleep }) => sleep(DAY_MS));
+export const Parcels: Workflow<void, void> = workflow<void, void>("parcel");
 
 export const DAY_MS = 86_400_000;
 /** The words with which the error of each obstacle begins. */
 export const PROVIDER = "The provider";
-export const UNDO_REJECTED = `${PROVIDER} refuses this refund`;
+export const UNDO_REJECTED = "The provider refuses this refund";
 const FLAP_MS = 4_000;
 
 /** What the provider has seen of one order. It obeys idempotency keys, and a refund blocks a late charge. */
@@ -66,7 +66,7 @@ export function hostShop(entities: Entities, run: Run, setup: Setup, booksOf: (o
   };
   entities.host(KINDS.single, code, options);
   entities.host(KINDS.repeatable, code, { ...options, rerun: "wait" });
-  entities.host(Parcels);
+  entities.host(Parcels, (_, { sleep }) => sleep(DAY_MS), { strict: true });
 }
 
 /** The name of the step with which a stage begins. Its result is the id of the stage's payment or child. */
@@ -88,7 +88,7 @@ async function fulfil(program: Program, ctx: WorkflowContext<Program>, host: Run
   for (const [index, stage] of program.stages.entries()) {
     const id = await ctx.step(idStepOf(index), ({ idempotencyKey }) => idempotencyKey);
     if (stage.is === "sleep") await ctx.sleep(DAY_MS);
-    else if (stage.is === "call") await ctx.call(Parcels, `${ctx.key}/${id}`);
+    else if (stage.is === "call") await ctx.call(Parcels, `${ctx.key}/${id}`, undefined);
     else {
       const payment = { id, stage, host, books };
       const chunk = `${run} ${payStepOf(index)}`;

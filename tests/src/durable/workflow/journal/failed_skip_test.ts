@@ -6,7 +6,7 @@ import { AuditedStore } from "../../../../support/audited.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 
 const Parcels = workflow("parcel", (_: void, { sleep }) => sleep(86_400_000).then(() => "by the child"));
-const Orders = workflow("order", (_: void, { call }) => call(Parcels, "p"));
+const Orders = workflow("order", (_: void, { call }) => call(Parcels, "p", undefined));
 
 for (const isRepeated of [false, true]) {
   const then = isRepeated ? "and the next skip gives the result" : "and the workflow keeps waiting";
