@@ -56,7 +56,10 @@ export class RowBudget {
     this.#asyncLength += length;
   }
 
-  /** Returns undefined if `turn` may load rows, or else a promise of when to retry. One turn may exceed the limit. */
+  /**
+   * Returns undefined if `turn` may load rows, or else a promise that resolves when it should retry. One turn may
+   * exceed the limit.
+   */
   waitForCapacity(turn: object): Promise<void> | undefined {
     if (this.#asyncLength <= ASYNC_ROWS_LENGTH_MAX || (this.#turnOverLimit ??= turn) === turn) return undefined;
     return (this.#released ??= Promise.withResolvers()).promise;

@@ -5,7 +5,10 @@
 
 import { RowCache } from "./row_cache.ts";
 
-/** One actor's row caches, one per collection. Those of empty collections are lazy, as many are never used. */
+/**
+ * One actor's row caches, one per collection. The cache of an empty collection is created lazily, because many are
+ * never used.
+ */
 export class RowCaches {
   readonly #names: readonly string[];
   #byName: Map<string, RowCache> | undefined;

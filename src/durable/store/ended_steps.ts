@@ -1,10 +1,10 @@
 /**
- * Garbage-collects the stored replies to a workflow step's messages that the step could not delete by id: replies to
- * attempts of an earlier run, and to messages still in flight when the step ended.
+ * Garbage-collects the idempotency records that a workflow step could not delete by id: those of attempts in an earlier
+ * run, and of messages still in flight when the step ended.
  *
- * The id of each such reply contains the step's idempotency key. After the last attempt, the workflow stores a marker
- * (a _note_) with that key in the `answered` table. The note expires after a day, when late duplicates have arrived,
- * and housekeeping then deletes the replies too. An earlier release deletes only the note, which is safe.
+ * The id of each such record contains the step's idempotency key. After the last attempt, the workflow stores a marker
+ * with that key in the `answered` table. The marker expires after a day, when late duplicates have arrived, and
+ * housekeeping then deletes the records too. An earlier release deletes only the marker, which is safe.
  * @module
  */
 
@@ -12,23 +12,25 @@ import { randomUuid } from "../../base/random.ts";
 import { IDEMPOTENCY_RETENTION_MS, STEP_IDEMPOTENCY_RETENTION_MS } from "../common/limits.ts";
 import type { IdempotencyRecord, IdempotencyRecordId } from "./turn.ts";
 
-/** A wildcard for `IdempotencyRecordId.stream`: selects every actor's stored replies to the step with idempotency key `id`. */
+/**
+ * A wildcard for `IdempotencyRecordId.stream`: selects every actor's records for the step with idempotency key `id`.
+ */
 export const EVERY_ACTOR = "";
 
 const MARKER_PREFIX = "ended-step:";
 
-/** Matches the id of an ended-step marker. The id of a stored reply never matches, because it contains a space. */
+/** Matches the id of an ended-step marker. The id of an ordinary record never matches, because it contains a space. */
 const MARKER_ID = /^ended-step:([\w-]+):[\w-]+$/;
 
 /** The end of the id that `AttemptSends` gives to a message: the key of the step, and a number. */
 const STEP_RECORD_ID = / ([\w-]+) [\d.]+$/;
 
-/** A pagination cursor over stored replies, which are sorted by expiry time. */
+/** A pagination cursor over idempotency records, which are sorted by expiry time. */
 export type IdempotencyCursor = readonly [until: number, entityId: string, id: string];
 
-/** Access to the stored replies (idempotency records) of all shards. */
+/** Access to the idempotency records of all shards. */
 export interface IdempotencyTable {
-  /** Reads the next page of stored replies that expire by `untilMax`, and whose id starts with `prefix`. */
+  /** Reads the next page of records that expire by `untilMax`, and whose id starts with `prefix`. */
   page(prefix: string, untilMax: number, after: IdempotencyCursor): Promise<readonly IdempotencyCursor[]>;
   delete(records: readonly IdempotencyRecordId[]): Promise<unknown>;
 }
@@ -40,14 +42,14 @@ export function endedStepMarker(idempotencyKey: string, now: number): Idempotenc
   return { id, content: "", answer: "{}", at, until: at + IDEMPOTENCY_RETENTION_MS };
 }
 
-/** Deletes the stored replies to steps whose end markers have expired. Call it before deleting expired rows. */
+/** Deletes the idempotency records of steps whose end markers have expired. Call it before deleting expired rows. */
 export async function purgeRecordsOfEndedSteps(table: IdempotencyTable, now: number): Promise<void> {
   const ended = new Set<string>();
   for await (const markers of pagesOf(table, MARKER_PREFIX, { from: 0, to: now })) {
     for (const key of markers.flatMap(({ id }) => MARKER_ID.exec(id)?.[1] ?? [])) ended.add(key);
   }
   if (ended.size === 0) return;
-  // Only replies to steps expire this late, so the scan skips the many replies stored for clients' idempotency keys.
+  // Only the records of steps expire this late, so the scan skips the many records of clients' idempotency keys.
   const expiry = { from: now + 2 * IDEMPOTENCY_RETENTION_MS, to: now + STEP_IDEMPOTENCY_RETENTION_MS };
   for await (const records of pagesOf(table, "", expiry)) {
     const obsolete = records.filter(({ id }) => ended.has(STEP_RECORD_ID.exec(id)?.[1] ?? ""));

@@ -19,10 +19,10 @@
  * A deleted actor has the state `null`. Timers and tells have `version` and `tries`, and tells have `at`, unless these
  * are 0. What a store derives from these lines, such as the table of workflow runs, is not exported.
  *
- * Three fields show what tools did to the file: `unicode` that its encoding was converted wrongly, `order` that lines
- * whose order matters were sorted, and `lines` that some were dropped. Version 1 has none of them.
- * Version 3 adds the rows of collections, and version 4 those of the inbox, whose `text` is the encoded value. A tell
- * that has come through the inbox has `"via":"inbox"`, so that the rows behind it do not overtake it after an import.
+ * Three fields detect damage by other tools: `unicode` a wrong encoding conversion, `order` sorted lines, and `lines`
+ * dropped lines. Version 1 has none of these fields. Version 3 adds the rows of collections, and version 4 those of the
+ * inbox, whose `text` is the encoded value. A tell that has come through the inbox has `"via":"inbox"`, so that later
+ * inbox rows do not overtake it after an import.
  * @module
  */
 
@@ -54,7 +54,7 @@ export class ExportWriter {
     return this.#line(`"format":"cinema-durable","version":${version},"unicode":"${UNICODE_SAMPLE}"`);
   }
 
-  /** Formats a recorded version of a kind's code. The releases of a kind must be written oldest first. */
+  /** Formats a recorded version of a kind's code. A kind's versions must be written oldest first. */
   release(kind: string, { id, version, text }: CodeVersionRow): string {
     const release = `"release":${JSON.stringify(id)},"version":${version},"data":${text}`;
     return this.#orderedLine(`"kind":${JSON.stringify(kind)},${release}`);
@@ -67,7 +67,7 @@ export class ExportWriter {
     );
   }
 
-  /** Formats the reply stored for an idempotency key. The notes of crashes share that table, and are left out. */
+  /** Formats an idempotency record. Crash records share that table, and are not exported. */
   answered(entityId: string, { id, content, answer, at, until }: IdempotencyRecord): string {
     if (entityId.startsWith("cinema.shard/") && id === "crashes" && content === "") return "";
     const key = `"answered":${JSON.stringify(id)},"content":${JSON.stringify(content)}`;

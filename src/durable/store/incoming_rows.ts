@@ -13,9 +13,10 @@ import { isCollectionName } from "./row_keys.ts";
 const INT_MAX = 2_147_483_647;
 
 /**
- * A parsed line for the staging table. `part` is `state`, `snapshot`, `answered`, `timer`, `event`, `tell`,
- * `row`, `projection`, `release` or `inbox`. `n` numbers the events, or the tells. The `stream` of a release is its
- * kind. The `name` of a row is that of its collection, a slash, and its encoded key; in the inbox, it is the verb.
+ * A parsed line for the staging table. `part` is `state`, `snapshot`, `answered`, `timer`, `event`, `tell`, `row`,
+ * `projection`, `release` or `inbox`. `n` numbers the events, or the tells. A `release` is a code version, and has its
+ * kind in place of the entity id. An `answered` part is an idempotency record. The `name` of a row is that of its
+ * collection, a slash, and its encoded key; in the inbox, it is the verb.
  */
 export type IncomingRow = readonly [
   line: number,

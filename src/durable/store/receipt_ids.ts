@@ -8,12 +8,13 @@ import { entityIdOf, kindOf } from "./turn.ts";
 /** The prefix of the id of a receipt for Cinema's own resends. */
 export const REPAIR_ID = "~repair ";
 
-/** The prefix of the id under which the answer to an HTTP request's change is stored. */
+/** The prefix of the id under which the result of an HTTP request's change is stored. */
 export const REQUEST_ID = "~request ";
 
 /**
- * How long a repeat of an HTTP request is recognized. It is longer than a proxy usually waits before it tries another
- * replica. It is short, because a script may have copied a request with its id, and mean each run as a new request.
+ * How long a repeat of an HTTP request is recognized. The period exceeds a proxy's usual wait before it tries another
+ * replica. The period is nevertheless short, because a script may have copied a request with its id, and mean each run
+ * as a new request.
  */
 export const REQUEST_KEPT_MS = 120_000;
 
@@ -23,8 +24,8 @@ export function isRequestId(id: string): boolean {
 }
 
 /**
- * Returns the stream in which an actor's answer is stored. A receipt has a stream of its own. In the actor's stream, it
- * would keep the actor's key after an erasure, and block an import of that actor.
+ * Returns the entity id under which an idempotency record is stored. A receipt gets an entity id of its own. Under the
+ * actor's id, the receipt would retain the actor's key after an erasure, and block an import of that actor.
  */
 export function recordEntityIdOf(entityId: string, id: string): string {
   return id.startsWith(REPAIR_ID) || isRequestId(id) ? entityIdOf(kindOf(entityId), id) : entityId;

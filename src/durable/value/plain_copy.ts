@@ -27,7 +27,7 @@ export function plainCopyOf<T>(value: T): T | undefined {
   return copyPart(value, { length: VALUE_LENGTH_MAX }, 0) as T | undefined;
 }
 
-/** Whether a value is a string, a boolean, or a number that JSON brings back unchanged. */
+/** Whether a value is a string, a boolean, or a number that survives a JSON round trip. */
 export function isJsonPrimitive(value: unknown): boolean {
   return typeof value === "string" || typeof value === "boolean" || (Number.isFinite(value) && !Object.is(value, -0));
 }

@@ -5,7 +5,9 @@
 
 import { CLASS_PREFIX, typeOfValue } from "../../values/classes.ts";
 
-/** The name of a value's type, such as `"number"`, `"array"` or `"Date"`. These names are stored with a release. */
+/**
+ * The name of a value's type, such as `"number"`, `"array"` or `"Date"`. These names are stored with a code version.
+ */
 export function typeOf(value: unknown): string {
   if (typeof value !== "object") return typeof value;
   if (value === null) return "null";

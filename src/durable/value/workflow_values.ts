@@ -1,6 +1,7 @@
 /**
- * Encodes the inputs and results of workflows and steps. An unstorable result holds the workflow after the step's side
- * effect, so this encoding also accepts `NaN`, and instances of classes that have only fields.
+ * Encodes the inputs and results of workflows and steps. A result that cannot be stored would put the workflow on hold
+ * after the step's side effect has happened, so this encoding also accepts `NaN`, and instances of classes that have
+ * only fields.
  * @module
  */
 

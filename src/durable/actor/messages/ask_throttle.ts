@@ -30,18 +30,21 @@ export interface HandlerCall {
   readonly handle: () => unknown;
 }
 
-/** Makes asks wait before their handlers: in a queue for the commits of their shard, and in one for the CPU. */
+/** Delays asks before their handlers run. Each ask waits for the commits of its shard, and then for the CPU. */
 export class AskThrottle {
   readonly #clock: Clock;
   readonly #refuse: (ask: PendingAsk) => void;
   readonly #overload: AskOverload = new AskOverload();
   readonly #commitQueues: WeakMap<CommitGate, CommitQueue> = new WeakMap();
   readonly #cpu: Semaphore = new Semaphore(1);
-  /** The handlers that have changed something. The others need not wait for the store. */
+  /** The handlers that have been seen to write. Read-only handlers need not wait for the store. */
   readonly #writers: Set<string> = new Set();
-  /** How long each actor has spent here since its mailbox was empty. Other delays are no reason to refuse its asks. */
+  /**
+   * How long the throttle has delayed each actor since its mailbox was last empty. Only these delays justify shedding
+   * its asks.
+   */
   readonly #delaysMs: WeakMap<Cell, number> = new WeakMap();
-  /** How many asks wait here and may be refused. */
+  /** The number of queued asks that may be shed. */
   #waiting = 0;
   /** The longest timeout that has expired. Asks with a clearly longer one wait only for the CPU, like tells. */
   #timeoutMs = 0;
@@ -56,7 +59,7 @@ export class AskThrottle {
     this.#refuse = refuse;
   }
 
-  /** Whether an ask has lately timed out, or was delayed here. */
+  /** Whether an ask has recently timed out, or was delayed by the throttle. */
   get isNeeded(): boolean {
     return this.#clock.now() - Math.max(this.#timedOutAt, this.#delayedAt) <= 2 * this.#timeoutMs;
   }
@@ -99,7 +102,7 @@ export class AskThrottle {
     }
   }
 
-  /** How long the turn of an ask may take to be stored. */
+  /** The time that the commit of an ask's turn may take. */
   #commitBudgetMs(ask: PendingAsk, { commitSpeed }: CommitGate): number {
     this.#quickestMs = Math.min(this.#quickestMs, commitSpeed.quickestMs);
     // The budget grows over time, or a store that is slow regardless of batch size would stay throttled forever.
@@ -113,7 +116,10 @@ export class AskThrottle {
     return queue;
   }
 
-  /** The scheduler does not see handlers that are called after a wait, so this yields to the event loop itself. */
+  /**
+   * Acquires the CPU permit. Also yields to the event loop, because the scheduler does not cover handlers that run
+   * after a wait.
+   */
   async #acquireCpu(): Promise<void> {
     await this.#cpu.acquire();
     if (this.#clock.now() - this.#yieldedAt < YIELD_AFTER_MS) return;
@@ -129,7 +135,7 @@ export class AskThrottle {
     else this.#overload.serve(ask);
   }
 
-  /** Calls the handler, and notes whether it writes. */
+  /** Calls the handler, and records whether it writes. */
   #handle(ask: PendingAsk, { gate, entityId, handler, handle }: HandlerCall, queue: CommitQueue | undefined): unknown {
     const { waiting } = gate;
     const result = handle();

@@ -12,8 +12,8 @@ import { OVERLOAD } from "../../common/limits.ts";
 import type { CommitGate } from "../gate.ts";
 
 /**
- * The asks that wait for the commits of one shard. They pass one by one, while the turns ahead of them can be stored in
- * time.
+ * The asks that wait for the commits of one shard. Asks are admitted one at a time, as long as the turns ahead of them
+ * can be committed in time.
  */
 export class CommitQueue {
   readonly #gate: CommitGate;
@@ -32,8 +32,8 @@ export class CommitQueue {
   }
 
   /**
-   * Waits until the turn of an ask could be stored within `storingMs`, or the ask has failed. If it resolves with
-   * true, the ask is at the front, and must `leave`.
+   * Waits until the turn of an ask could be stored within `commitBudgetMs`, or the ask has failed. Resolves with true
+   * if the ask is at the front of the queue, in which case the caller must call `leave`.
    */
   async enter(ask: PendingAsk, commitBudgetMs: number): Promise<boolean> {
     const waiter = this.#front.enter();
@@ -69,7 +69,7 @@ export class CommitQueue {
     this.#wake?.();
   }
 
-  /** How many more turns could be stored within `storingMs`. */
+  /** How many more turns could be stored within `commitBudgetMs`. */
   #freeCapacity(commitBudgetMs: number): number {
     const { waiting, commitSpeed, closed } = this.#gate;
     // The asks of a closed gate go on to the next owner, or fail.

@@ -1,5 +1,5 @@
 /**
- * The answers that an actor gave for idempotency keys.
+ * The in-memory cache of an actor's idempotency records.
  * @module
  */
 
@@ -7,43 +7,46 @@ import { COMMIT_LENGTH_MAX } from "../../common/limits.ts";
 import type { IdempotencyRecord } from "../../store/turn.ts";
 import { CACHED_IDEMPOTENCY_RECORDS_MAX, CACHED_REPLY_LENGTH_MAX } from "../limits.ts";
 
-/** How many lookups must find no answer before keys are assumed to be new again. */
+/** How many lookups must find no record before keys are assumed to be new again. */
 const LOOKUPS_AFTER_DUPLICATE = 100;
 
 /**
- * Caches an actor's answers by idempotency key: the uncommitted ones, and the latest stored ones. The store has all of
- * them, and rejects duplicates. Of a long answer only the key is cached, and a duplicate reads the text from the store.
+ * Caches an actor's uncommitted and most recent idempotency records. The store has all records, and rejects duplicates.
+ * If a reply is long, only its key is cached, and a duplicate reads the reply from the store.
  */
 export class IdempotencyCache {
-  /** The total length of the committed answers that are cached. */
+  /** The total length of the committed replies that are cached. */
   length = 0;
   readonly #pending: Map<string, IdempotencyRecord> = new Map();
-  /** Committed answers by key. For an answer that is too long to cache, only its length is kept. */
+  /** The committed records by key. For a reply that is too long to cache, the value is only its length. */
   readonly #stored: Map<string, IdempotencyRecord | number> = new Map();
-  /** The long answers that recent lookups have read, until no message waits any more. */
+  /** The records with long replies that recent lookups have read. They are retained until the mailbox is empty. */
   #fetched: Map<string, IdempotencyRecord> | undefined;
   /** How many more messages look their key up in the store before they are handled. */
   #lookupsLeft = 0;
   /** The last key that was looked up. */
   #lookedUpId: string | undefined;
 
-  /** The cached answer, if any. A long one is available only between its lookup and `dropFetched`. */
+  /**
+   * Returns the cached record, if any. A record with a long reply is available only between its lookup and
+   * `dropFetched`.
+   */
   get(id: string): IdempotencyRecord | undefined {
     const known = this.#pending.get(id) ?? this.#stored.get(id);
     return typeof known === "number" ? this.#fetched?.get(id) : known;
   }
 
-  /** Frees the long answers. Call it when no message waits that could be a duplicate. */
+  /** Frees the records with long replies. Call it when no queued message could be a duplicate. */
   dropFetched(): void {
     this.#fetched = undefined;
   }
 
-  /** Caches an answer that is not committed yet. */
+  /** Caches a record that is not committed yet. */
   add(row: IdempotencyRecord): void {
     this.#pending.set(row.id, row);
   }
 
-  /** Marks an answer as stored. */
+  /** Marks a record as committed. */
   stored(row: IdempotencyRecord): void {
     const { id, answer: { length } } = row;
     if (this.#pending.get(id) === row) this.#pending.delete(id);
@@ -54,7 +57,7 @@ export class IdempotencyCache {
     if (this.#stored.size > CACHED_IDEMPOTENCY_RECORDS_MAX) this.#forget(this.#stored.keys().next().value!);
   }
 
-  /** Drops uncommitted answers when the actor is reloaded. */
+  /** Drops uncommitted records when the actor is reloaded. */
   forgetPending(): void {
     this.#pending.clear();
   }
@@ -67,13 +70,13 @@ export class IdempotencyCache {
     this.#lookupsLeft = LOOKUPS_AFTER_DUPLICATE;
   }
 
-  /** Whether to ask the store for the answer before a message is handled. */
+  /** Whether a key must be looked up in the store before its message is handled. */
   needsLookup(id: string): boolean {
     return typeof this.#stored.get(id) === "number" || (this.#lookupsLeft > 0 && this.#lookedUpId !== id);
   }
 
   /**
-   * Reads the answer for `id` from the store. Duplicates come in bursts, so the long answers for the keys that are
+   * Reads the record for `id` from the store. Duplicates come in bursts, so the long replies for the keys that are
    * `waiting` behind it are read in the same round trip.
    */
   async lookUp(
@@ -89,7 +92,7 @@ export class IdempotencyCache {
     const ids = [...new Set([id, ...ahead])];
     const rows = await Promise.all(ids.map(read));
     this.#lookedUpId = id;
-    // Duplicates that were rolled back are not among those `waiting`, so earlier answers stay for as long as they fit.
+    // Rolled-back duplicates are not in `waiting`, so retain earlier replies for as long as they fit.
     for (const { answer } of this.#fetched?.values() ?? []) lengthLeft -= answer.length;
     if (this.#fetched === undefined || lengthLeft < 0) this.#fetched = new Map();
     if (rows[0] === undefined) this.#lookupsLeft--;

@@ -1,6 +1,6 @@
 /**
- * Tells that have an idempotency key. Their receiver keeps the same answer as for a message that is sent to it directly
- * with that key, so a key counts once, whichever way its messages come.
+ * Tells that have an idempotency key. The receiver stores the same idempotency record as for a direct message with that
+ * key, so duplicates are detected across both routes.
  * @module
  */
 
@@ -21,7 +21,7 @@ const KEY_FIELD = "~key";
 
 /** The value of a tell's `~key` field. This is a stored format, so its fields must not change. */
 export interface StoredTellKey {
-  /** The id of the answer. */
+  /** The id of the idempotency record. */
   readonly id: string;
   /** The version of the message. */
   readonly version: number;
@@ -29,7 +29,7 @@ export interface StoredTellKey {
   readonly isForWorkflow?: true | undefined;
 }
 
-/** The tell for an encoded message with a key. */
+/** Adds an idempotency key to an encoded message, and returns the text and version of the tell. */
 export function idempotentTell(text: string, key: StoredTellKey): Required<Pick<TellRow, "text" | "version">> {
   return {
     text: `${text.slice(0, text.lastIndexOf("}"))},"${KEY_FIELD}":${JSON.stringify(key)}}`,
@@ -37,7 +37,7 @@ export function idempotentTell(text: string, key: StoredTellKey): Required<Pick<
   };
 }
 
-/** The parts of a tell whose row has {@linkcode IDEMPOTENT_TELL_VERSION}. */
+/** Extracts the message, version and key from a tell whose row has {@linkcode IDEMPOTENT_TELL_VERSION}. */
 export function readIdempotentTell(stored: AnyMessage): { message: AnyMessage; version: number; key: TellKey } {
   const { [KEY_FIELD]: { id, version, isForWorkflow }, ...message } = stored as AnyMessage & {
     [KEY_FIELD]: StoredTellKey;

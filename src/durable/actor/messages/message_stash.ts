@@ -16,7 +16,9 @@ export interface PendingMessage {
   readonly late: LateReply<unknown>;
 }
 
-/** A message of an actor to itself: it wakes the actor, or has supervision report the failure of a repeated turn. */
+/**
+ * A message that an actor sends to itself, either to wake up, or to pass the failure of a repeated turn to supervision.
+ */
 export class SelfReminder {
   readonly type: string;
   readonly failure: { readonly error: unknown } | undefined;
@@ -34,9 +36,9 @@ export function reject(host: EntityHost, entityId: string, { late, received }: P
 }
 
 /**
- * Keeps, in their order, the messages of an actor that cannot be answered in their own turn. One is _rolled back_ if
- * its turn was not stored and must run again. One is _deferred_ while an overdue timer waits for an earlier tell. One
- * is _forwarded_ if another instance of the actor must handle it. Most actors never need a stash.
+ * An ordered buffer for the messages that an actor cannot finish in their own turn. A message is _rolled back_ if its
+ * turn was not stored and must run again. It is _deferred_ while an overdue timer waits for an earlier tell. It is
+ * _forwarded_ if another instance of the actor must handle it. Most actors never need a stash.
  */
 export class MessageStash {
   readonly #host: EntityHost;
@@ -100,7 +102,7 @@ export class MessageStash {
     reject(this.#host, this.#entityId, message, error);
   }
 
-  /** Whether a forwarded message has no answer yet. */
+  /** Whether a forwarded message still waits for its reply. */
   get isForwarding(): boolean {
     return (this.#forwarded?.size ?? 0) > 0;
   }
@@ -133,8 +135,8 @@ export class MessageStash {
   }
 
   /**
-   * Answers all messages, because the actor is stopping. If its shard `isClosing`, no successor can take them. Calls
-   * `onlyRelays` if its successor has the rest, and only their replies remain to be passed back.
+   * Settles all stashed messages, because the actor is stopping. If its shard `isClosing`, no successor can take them.
+   * Calls `onOnlyRelaying` once the successor has the remaining messages, and only their replies must still be relayed.
    */
   async finish(isClosing: boolean, onOnlyRelaying: () => void): Promise<void> {
     while (this.isDue || this.isDeferring) {
@@ -149,7 +151,7 @@ export class MessageStash {
     await replied;
   }
 
-  /** Wakes the actor, so that it calls `redo`. Returns the rolled-back messages, to add to. */
+  /** Wakes the actor, so that it calls `redo`. Returns the mutable list of rolled-back messages. */
   #redoSoon(): PendingMessage[] {
     if (this.#rolledBack !== undefined) return this.#rolledBack;
     this.#host.notify(this.#entityId, new SelfReminder("~redo"));

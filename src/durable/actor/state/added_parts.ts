@@ -8,13 +8,16 @@ import { isJsonPrimitive } from "../../value/plain_copy.ts";
 import { hasTags } from "../../value/storable.ts";
 import { SCANNED_LENGTH_MAX } from "../limits.ts";
 
-/** The objects of a state, in the order of a walk through it. None is listed twice. */
+/** The objects of a state, in traversal order and without duplicates. */
 export type StateObjects = readonly object[];
 
-/** Up to this many objects, looking for each in a list is faster than making a set of the list. */
+/** Up to this many objects, a linear search is faster than building a `Set`. */
 const LINEAR_SEARCH_MAX = 16;
 
-/** The objects that were parsed from the text of a state, if that is large and plain. They have no getters. */
+/**
+ * Lists the objects of a freshly parsed state, which have no getters. Returns undefined if the state is small or has
+ * type tags.
+ */
 export function parsedParts(fields: object, text: string): StateObjects | undefined {
   return text.length > SCANNED_LENGTH_MAX && !hasTags(text) ? addParts(fields, []) : undefined;
 }
@@ -36,12 +39,14 @@ function addPart(part: unknown, parts: object[]): void {
   addParts(part, parts);
 }
 
-/** Whether a state has the same objects as before, in the same order, and otherwise only values that JSON keeps. */
+/**
+ * Whether a state has the same objects as before, in the same order, and otherwise only primitives that JSON preserves.
+ */
 export function hasSameParts(state: object, before: StateObjects): boolean {
   return skipParts(state, before, 0) === before.length;
 }
 
-/** The position after the objects in `parent`, which begin at `at`; -1 if they differ. */
+/** Compares the objects in `parent` with `parts` from index `at`. Returns the next index, or -1 if they differ. */
 function skipParts(parent: object, parts: StateObjects, at: number): number {
   if (Array.isArray(parent)) {
     checkArray(parent);

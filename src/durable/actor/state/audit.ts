@@ -65,7 +65,7 @@ export class EventAudit {
   }
 }
 
-/** The objects at the top of a state that an actor saw when it started. Its fields may still refer to them. */
+/** The top-level objects of the state when an actor started. The actor's instance fields may still refer to them. */
 export class StartupObjects {
   /** The objects by field name. `content` records an object's contents when it was first found detached. */
   readonly #parts: Map<string, { readonly part: object; content?: readonly unknown[] }> = new Map();
@@ -106,8 +106,8 @@ function contentOf(part: object): readonly unknown[] {
 const parts: WeakMap<object, { state: object | undefined; readonly hash: number }> = new WeakMap();
 
 /**
- * Replaces each object of a state that another state has had, such as a constant, by a copy. It looks at the top of the
- * state, and into the objects that are new there.
+ * Replaces each object that a state shares with another state, such as a constant, by a copy. It checks the top-level
+ * fields, and descends only into objects that it has not seen before.
  *
  * @throws {TypeError} If such an object has changed since, so that one actor would get the data of another.
  */
@@ -141,8 +141,8 @@ export function unshareParts(state: object, parent: object = state, path: Path =
 const rowParts: WeakMap<object, { readonly instance: object; readonly hash: number }> = new WeakMap();
 
 /**
- * Throws if the value of a row has an object that has changed since another instance stored it, such as a constant. It
- * would carry data from one row to the next, and from a discarded run to the one that counts.
+ * Throws if the value of a row has an object that has changed since another instance stored it, such as a constant.
+ * Such an object would leak data between rows, and from a discarded handler call into its rerun.
  */
 export function checkUnshared(part: unknown, instance: object, state: object, row: () => string): void {
   if (typeof part !== "object" || part === null) return;

@@ -1,5 +1,5 @@
 /**
- * Notices the use of a state that an actor has replaced by a copy. A private field of the actor may still refer to one
+ * Detects the use of a state that an actor has replaced by a copy. A private field of the actor may still refer to one
  * of its objects, and nothing else would show that.
  * @module
  */

@@ -41,7 +41,7 @@ function addPart(part: unknown, outline: unknown[]): void {
   if (typeof part === "object" && part !== null) add(part, outline);
 }
 
-/** The position after the parts of `parent`, which begin at `at`; -1 if they differ. */
+/** Compares `parent` with the outline from index `at`. Returns the next index, or -1 if they differ. */
 function skip(parent: object, outline: Outline, at: number): number {
   if (Array.isArray(parent)) {
     for (const item of parent) if ((at = skipPart(item, outline, at)) < 0) return -1;

@@ -9,7 +9,7 @@ import { type EncodedState, encodeSnapshot, textOfState } from "./state_codec.ts
 
 /** The result of trying to make a snapshot. */
 export interface Snapshot {
-  /** Undefined if the state is too large, or its text would lose a part of it. */
+  /** Undefined if the state is too large, or encoding would lose data. */
   readonly encoded: EncodedState | undefined;
   /** About how many characters the state has. */
   readonly length: number;
@@ -23,7 +23,8 @@ export function checkedSnapshot(state: object): Snapshot {
 
 /**
  * The snapshot of a built-in actor, whose values were all checked. For a workflow with 100,000 steps another check
- * would take more memory than the state, and so would a text that turns out to be too long.
+ * would take more memory than the state, so it is skipped. For the same reason, an oversized state is detected before
+ * it is encoded.
  */
 export function plainSnapshot(state: object): Snapshot {
   const least = leastLength(state);
@@ -32,7 +33,7 @@ export function plainSnapshot(state: object): Snapshot {
   return { encoded: text.length > VALUE_LENGTH_MAX ? undefined : { text, links: undefined }, length: text.length };
 }
 
-/** A lower bound for the characters of a value as JSON. It looks at no further field once that is beyond the limit. */
+/** A lower bound for the JSON length of a value. The traversal stops once the bound exceeds the limit. */
 function leastLength(value: unknown): number {
   if (typeof value === "string") return value.length + '""'.length;
   if (typeof value !== "object" || value === null) return 1;

@@ -21,9 +21,9 @@ import type { Outline } from "./outline.ts";
 
 /** How the objects of a state are linked, beyond what its JSON shows. */
 export interface ObjectLinks {
-  /** Pairs of places that hold one and the same object. */
+  /** Pairs of paths that refer to the same object. */
   same?: [first: Path, other: Path][] | undefined;
-  /** Objects without a prototype. */
+  /** The paths of objects without a prototype. */
   bare?: Path[] | undefined;
 }
 
@@ -74,7 +74,7 @@ export function warnOfLosses(state: object): void {
   warnOfLostFields(state, () => STATE, isInitialGetter);
 }
 
-/** Notes a getter of an initial state, whose value is then not stored. */
+/** Registers a getter of an initial state, whose value is then not stored. */
 export function addInitialGetter(getter: object): void {
   initialGetters.add(getter);
   hasInitialGetters = true;
@@ -85,7 +85,10 @@ export function isInitialGetter(parent: object, name: string): boolean {
   return initialGetters.has(Object.getOwnPropertyDescriptor(parent, name)!.get!);
 }
 
-/** Encodes a state by the codec, which checks it and finds its links. `trees` receives its objects. */
+/**
+ * Encodes a state with the full codec, which validates it and finds shared references. `trees` receives the state's
+ * objects.
+ */
 export function writeState(
   state: object,
   what: string,
@@ -149,8 +152,9 @@ export function tooDeep(what: string, path: Path): TypeError {
 }
 
 /**
- * A named field of an array that fails the turn: any of a short array, and -1, the result of a failed search, of a long
- * one. Released programs may have others, so those only cause a warning.
+ * Returns an array's non-index key if that key must fail the turn. In a short array, any such key does. In a long array
+ * only -1 does, which is the result of a failed search. Existing programs may have other keys, so those only cause a
+ * warning.
  */
 export function strayKeyOf(array: readonly unknown[]): string | undefined {
   const isLong = array.length > LISTED_ITEMS_MAX;
@@ -255,7 +259,10 @@ class StateScanner {
   }
 }
 
-/** Finds the paths in a second walk, because few states have an object in two places. */
+/**
+ * Finds the paths of shared and prototype-free objects. This is a second traversal, because few states have shared
+ * objects.
+ */
 function linksIn(state: object): ObjectLinks {
   const same: [Path, Path][] = [];
   const bare: Path[] = [];

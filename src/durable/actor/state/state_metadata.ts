@@ -12,7 +12,7 @@ import type { ObjectLinks } from "./state_codec.ts";
 export interface StateMetadata extends ObjectLinks {
   /** The fields of an initial state that this state has deleted, and that must not get their defaults again. */
   readonly deleted: readonly Path[];
-  /** The id of the release whose defaults the state has; absent in rows of format 1. */
+  /** The id of the code version whose defaults the state has; absent in rows of format 1. */
   readonly release?: string | undefined;
   /** Set if later events may add fields without a new snapshot. */
   readonly isLoose?: true | undefined;
@@ -32,7 +32,7 @@ export function encodeStateMetadata({ deleted, release, isLoose, isOrigin, same,
   ]);
 }
 
-/** Caches the last parsed notes, because consecutive rows usually have the same ones. */
+/** Caches the last parsed metadata, because consecutive rows usually have the same. */
 let lastParsed: { readonly missing: string; readonly notes: StateMetadata } = { missing: "", notes: { deleted: [] } };
 
 /** Parses the metadata of a state's row. */

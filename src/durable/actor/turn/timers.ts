@@ -19,7 +19,7 @@ export interface Arrival {
   readonly sentAt: number | undefined;
 }
 
-/** Mirrors the actor's timers in the store, so that those that are due can run before a later message. */
+/** An in-memory copy of the actor's stored timers, so that due timers can run before a later message. */
 export class ActorTimers {
   readonly #byName: Map<string, TimerRow> = new Map();
   /** The timers by due time. Replaced, cancelled and skipped timers are removed lazily. */
@@ -90,12 +90,17 @@ export class ActorTimers {
     });
   }
 
-  /** Stops a timer that survived its handler from running ahead of every message. Its own delivery still runs it. */
+  /**
+   * Marks a timer that remains after its handler ran, so that it does not run ahead of every message. The timer's own
+   * delivery still runs it.
+   */
   skip(timer: TimerRow): void {
     if (this.#byName.get(timer.name) === timer) (this.#skipped ??= new Map()).set(timer.name, timer.dueAt);
   }
 
-  /** Keeps the failure of a timer whose async handler has run ahead of a message, and must not run again at once. */
+  /**
+   * Saves the failure of a timer whose async handler has run ahead of a message, and must not run again immediately.
+   */
   saveFailure({ name }: TimerRow, failure: unknown): void {
     (this.#failures ??= new Map()).set(name, { failure });
   }

@@ -30,7 +30,8 @@ export function addedPaths(before: Fields, after: Fields): Path[] | undefined {
 }
 
 /**
- * The fields of `state` with the addition applied again; undefined if the migration converts something in this state.
+ * Reapplies an additive migration to `state`, and returns the new fields. Returns undefined if the migration would
+ * convert an existing value.
  *
  * @throws {Error} If it sets a field to which the events have given another value.
  */

@@ -1,11 +1,11 @@
 /**
- * The releases of each kind's code, in memory.
+ * The recorded versions of each kind's code, in memory.
  * @module
  */
 
 import type { CodeVersionRow } from "../store.ts";
 
-/** The releases that a `MemoryStore` has recorded, by kind and in the order of `CodeVersionStore.releases`. */
+/** The code versions that a `MemoryStore` has recorded, by kind and in the order of `CodeVersionStore.releases`. */
 export class MemoryCodeVersions {
   readonly #byKind: Map<string, readonly CodeVersionRow[]> = new Map();
 
@@ -13,7 +13,7 @@ export class MemoryCodeVersions {
     return this.#byKind.get(kind) ?? [];
   }
 
-  /** Adds a release, unless its kind has one with this id. */
+  /** Adds a code version, unless its kind has one with this id. */
   add(kind: string, row: CodeVersionRow): void {
     const known = this.of(kind);
     if (known.some(({ id }) => id === row.id)) return;

@@ -68,7 +68,7 @@ export function newest(rows: readonly FoundRun[], limit: number): FoundRun[] {
   return rows.toSorted((a, b) => compareRuns(b, a)).slice(0, limit);
 }
 
-/** The tally of the rows that were found in a range. */
+/** Counts the rows that were found in a range, and returns the last one if the limit was reached. */
 export function tallyOf(found: readonly FoundRun[], { limit }: RunRange): RunTally {
   const last = found[limit - 1];
   return { count: found.length, last: last && { startedAt: last.startedAt, stream: last.stream } };

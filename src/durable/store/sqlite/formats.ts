@@ -48,7 +48,7 @@ const FORMAT_2: readonly string[] = [
   "alter table tell add column tries integer not null default 0",
   "alter table tell add column at integer not null default 0",
 
-  // The default values of each release of a kind's code. `n` is the order in which the releases were recorded.
+  // The default values of each version of a kind's code. `n` is the order in which the versions were recorded.
   `create table release(kind text not null, id text not null, n integer not null, version integer not null,
     text text not null, primary key (kind, id))`,
 

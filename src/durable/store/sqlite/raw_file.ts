@@ -3,8 +3,8 @@
  *
  * When a process closes any handle of a file, POSIX releases all of its locks on that file, including those of the
  * program's own connections. Other programs then believe that they are alone, and damage the file. So a handle is
- * closed only when no connection has the file open, and otherwise stays open for the next store of that file. It
- * belongs to the thread that uses the store, because Deno closes the handles of the store's own thread when that ends.
+ * closed only when no connection has the file open, and otherwise stays open for the next store of that file. The
+ * handle belongs to the thread that uses the store, because Deno closes a worker's handles when the worker ends.
  *
  * All calls are synchronous: for an asynchronous one, Deno duplicates the handle and closes the duplicate.
  * @module

@@ -221,7 +221,7 @@ export class SqliteStore implements Store {
   async compact(options?: CompactOptions): Promise<Compaction & { readonly isErased: boolean }> {
     const ended = this.#withCloseSignal(options?.signal);
     await compactActors(this.#engine, options ?? {}, ended);
-    // Under a virtual clock, expire nothing: by the real time, every stored reply would look expired.
+    // Under a virtual clock, expire nothing: by the real time, every idempotency record would look expired.
     await this.#engine.tidy(this.#engine.isInRealTime ? unixMs() : Number.MIN_SAFE_INTEGER);
     let isErased: boolean;
     try {

@@ -1,5 +1,5 @@
 /**
- * The requests that the SQL function in `read_function.ts` takes, and the rows that it answers with.
+ * The requests that the SQL function in `read_function.ts` takes, and the rows that it returns.
  * @module
  */
 

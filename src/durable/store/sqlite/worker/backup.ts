@@ -61,7 +61,7 @@ function startChain(path: string): void {
   }
 }
 
-/** Without this, a power cut could undo the renaming of a backup that was reported as complete. */
+/** Syncs a file's folder. Otherwise a power cut could undo the rename of a backup that was reported as complete. */
 function syncFolderOf(path: string): void {
   try {
     const folder = files.open(split(path)[0], "read");
