@@ -13,36 +13,31 @@ import { nameOf, UsageError } from "../errors.ts";
 import { PAGE_ROWS } from "../limits.ts";
 import { linesOf } from "../lines.ts";
 import { reportProgress } from "../output/progress.ts";
-import { type ActionRequest, controlOf } from "../targets/control.ts";
 import { Refusal } from "../targets/http.ts";
+import { type ActionRequest, serviceOf } from "../targets/service.ts";
 import type { Filter, StoreReader } from "../targets/target.ts";
 import { filterOf } from "./filter.ts";
 import { PARTIAL } from "./list.ts";
 import { typeOfKind } from "./lookup.ts";
 
-/** A repair of many workflows. */
-export interface BulkRepair {
-  readonly request: ActionRequest;
-  /** Its main danger, which is printed before the confirmation. */
-  readonly warning: string | undefined;
-}
-
 const NOTHING_MATCHES: RepairProgress = { total: 0, changed: 0, unchanged: 0, failed: 0, errors: [], isOver: true };
 
-/** Makes the repair, and throws if it has failed for a workflow, or has left one held. */
-export async function repairAll(repair: BulkRepair, args: Arguments, context: CommandContext): Promise<void> {
-  const { request, warning } = repair;
+/** Makes the repair, and throws if it has failed for a workflow, or has left one held. `warning` is printed first. */
+export async function repairAll(
+  request: ActionRequest,
+  warning: string | undefined,
+  args: Arguments,
+  context: CommandContext,
+): Promise<void> {
   const { action, kind } = request;
   const { terminal } = context;
   const given = filterOf(args);
-  const target = await context.connect("change");
-  const { reader } = target;
-  const control = controlOf(target, "repair workflows by a filter");
-  await control.demand(action === "rerun" ? "admin" : "control", `${action} workflows`);
-  if (typeOfKind(await reader.kinds(), kind) === "actor") {
+  const service = serviceOf(await context.connect("change"), "repair workflows by a filter");
+  await service.demand(action === "rerun" ? "admin" : "control", `${action} workflows`);
+  if (typeOfKind(await service.kinds(), kind) === "actor") {
     throw new UsageError(`Cannot use a filter for ${JSON.stringify(kind)}, which is a kind of actor`);
   }
-  const { count, isPartial, at = Infinity, untagged, hint } = await reader.count(kind, given);
+  const { count, isPartial, at, untagged, hint } = await service.count(kind, given);
   if (isPartial) throw new Error(`Nothing was changed. ${PARTIAL}`);
   terminal.note(`${count} ${count === 1 ? "workflow matches" : "workflows match"}.${hint ? ` ${hint}` : ""}`);
   if (untagged) terminal.note(`The filter misses ${untagged} running workflows, which have no tags yet.`);
@@ -50,10 +45,10 @@ export async function repairAll(repair: BulkRepair, args: Arguments, context: Co
   // Workflows that start after the count are not among those that the user confirms.
   const filter = { ...given, until: Math.min(given.until ?? Infinity, at) };
   if (warning !== undefined) terminal.note(warning);
-  await warnOfOtherCode(reader, request, filter, context);
+  await warnOfOtherCode(service, request, filter, context);
   if (!args.has("yes")) await confirm(`${action} ${count === 1 ? "it" : `all ${count}`}`, context);
   const countMax = args.has("yes") ? Number.MAX_SAFE_INTEGER : count;
-  await report(await follow(control.performOnAll(request, filter, countMax), count, context), request, args, context);
+  await report(await follow(service.performOnAll(request, filter, countMax), count, context), request, args, context);
 }
 
 /** Says beforehand if a retry or a cancel cannot help the newest of the workflows. */
@@ -121,19 +116,8 @@ async function report(
 ): Promise<void> {
   const { total, changed, unchanged, failed, errors, held = 0, holds = [], paused, untagged } = outcome;
   if (args.has("json")) {
-    await terminal.printJson([{
-      kind,
-      action,
-      total,
-      changed,
-      unchanged,
-      failed,
-      held,
-      paused,
-      untagged,
-      errors,
-      holds,
-    }]);
+    const counts = { total, changed, unchanged, failed, held, paused, untagged };
+    await terminal.printJson([{ kind, action, ...counts, errors, holds }]);
   } else {
     await terminal.print([countsText(outcome)]);
     if (paused) terminal.note(`${paused} of them are paused, so no step or undo starts until "cinema resume".`);

@@ -6,7 +6,7 @@
 import { type Arguments, parseDuration } from "../arguments.ts";
 import type { Command, CommandContext } from "../command.ts";
 import { UsageError } from "../errors.ts";
-import { controlOf } from "../targets/control.ts";
+import { serviceOf } from "../targets/service.ts";
 import { LIMIT_FIELDS } from "./queues.ts";
 
 const NEEDS = "It needs --service, and an observer with admin: true.";
@@ -24,8 +24,7 @@ export const PAUSE_QUEUE: Command = {
   examples: ["order --service http://localhost:8000/observer/", "mail --group acme --for 1h"],
   async run(args, context) {
     const forMs = args.duration("for");
-    const fields = { forMs: forMs && Math.ceil(forMs) };
-    await changeQueue({ verb: "pause", done: "Paused", needless: "was already paused", fields }, args, context);
+    await changeQueue("pause", { forMs: forMs && Math.ceil(forMs) }, args, context);
   },
 };
 
@@ -38,7 +37,7 @@ export const RESUME_QUEUE: Command = {
     `name stays paused until you resume it with --group. It is safe to repeat. ${NEEDS}`,
   options: GROUP,
   examples: ["order --service http://localhost:8000/observer/", "mail --group acme"],
-  run: (args, context) => changeQueue({ verb: "resume", done: "Resumed", needless: "was not paused" }, args, context),
+  run: (args, context) => changeQueue("resume", {}, args, context),
 };
 
 /** Overrides the limits of a queue. */
@@ -64,37 +63,33 @@ export const LIMIT_QUEUE: Command = {
     }
     const given = Object.entries(LIMIT_FIELDS).filter(([option]) => args.has(option));
     if (given.length === 0) throw new UsageError("Name a limit, as in --concurrency 2 or --group-limit hosted");
-    const fields = { limits: Object.fromEntries(given.map(([option, field]) => [field, limitIn(args, option)])) };
-    const change = {
-      verb: "limit",
-      done: "Changed the limits of",
-      needless: "already had these limits",
-      fields,
-    } as const;
-    await changeQueue(change, args, context);
+    const limits = Object.fromEntries(given.map(([option, field]) => [field, limitIn(args, option)]));
+    await changeQueue("limit", { limits }, args, context);
   },
 };
 
-interface QueueChange {
-  readonly verb: keyof typeof OUTCOMES;
-  /** How the report begins, and how it ends if nothing has changed. */
-  readonly done: string;
-  readonly needless: string;
-  readonly fields?: object;
-}
+/** For each change: its outcome in `--json`, how its report begins, and how that ends if nothing has changed. */
+const WORDS = {
+  pause: { outcome: "paused", done: "Paused", needless: "was already paused" },
+  resume: { outcome: "resumed", done: "Resumed", needless: "was not paused" },
+  limit: { outcome: "limited", done: "Changed the limits of", needless: "already had these limits" },
+} as const;
 
-const OUTCOMES = { pause: "paused", resume: "resumed", limit: "limited" } as const;
-
-async function changeQueue(change: QueueChange, args: Arguments, context: CommandContext): Promise<void> {
-  const { verb, done, needless, fields } = change;
+async function changeQueue(
+  verb: keyof typeof WORDS,
+  fields: object,
+  args: Arguments,
+  context: CommandContext,
+): Promise<void> {
+  const { outcome, done, needless } = WORDS[verb];
   const { kind } = args;
   const group = args.text("group");
-  const control = controlOf(await context.connect("change"), `${verb} a queue`);
-  context.ifInterrupted(`The queue may or may not be ${OUTCOMES[verb]}: repeat the command`);
-  await control.demand("admin", `${verb} a queue`);
-  const isChanged = await control.ensure({ action: `${verb}-queue`, kind, group, ...fields });
+  const service = serviceOf(await context.connect("change"), `${verb} a queue`);
+  context.ifInterrupted(`The queue may or may not be ${outcome}: repeat the command`);
+  await service.demand("admin", `${verb} a queue`);
+  const isChanged = await service.ensure({ action: `${verb}-queue`, kind, group, ...fields });
   if (args.has("json")) {
-    return await context.terminal.printJson([{ kind, group, outcome: isChanged ? OUTCOMES[verb] : "unchanged" }]);
+    return await context.terminal.printJson([{ kind, group, outcome: isChanged ? outcome : "unchanged" }]);
   }
   const name = `${group === undefined ? "queue" : `group ${JSON.stringify(group)}`} of ${JSON.stringify(kind)}`;
   await context.terminal.print([isChanged ? `${done} the ${name}` : `The ${name} ${needless}`]);

@@ -8,26 +8,20 @@ import { type Arguments, asUsage } from "../arguments.ts";
 import type { Command, CommandContext } from "../command.ts";
 import { nameOf, UsageError } from "../errors.ts";
 import { readJson } from "../json_input.ts";
-import { type ActionRequest, controlOf } from "../targets/control.ts";
-import type { Changed, CliTarget, KindAndKey, Repaired, StoreWriter } from "../targets/target.ts";
+import { serviceOf } from "../targets/service.ts";
 import { repairAll } from "./bulk_repair.ts";
-import { addressOf, change, WAIT } from "./changes.ts";
+import { addressOf, change, WAIT, type Wording } from "./changes.ts";
 import { FILTER_OPTIONS, FILTERS } from "./filter.ts";
 
 /** What distinguishes one repair from the others. Its `name` is also the observer's action. */
-interface Repair extends Pick<Command, "name" | "summary" | "details" | "examples"> {
-  readonly outcome: Repaired;
+interface Repair extends Wording, Pick<Command, "summary" | "details" | "examples"> {
   readonly options?: Command["options"];
   /** An operand after the key. */
   readonly operand?: string;
   /** Its main danger, which is printed before a repair of many workflows. */
   readonly warning?: string;
-  /** What is printed after the repair of one workflow. */
-  readonly note?: string;
   /** Checks its own options, and returns the fields of its request. */
   fields?(args: Arguments, context: CommandContext): object | Promise<object>;
-  /** Repairs one workflow or actor, if that takes more than the request. */
-  make?(writer: StoreWriter, address: KindAndKey, args: Arguments): Promise<Changed>;
 }
 
 const NEEDS = "It needs --service, and an observer with control: true.";
@@ -37,6 +31,7 @@ const REASON = { reason: { value: "text", help: "The reason, which becomes the w
 const CANCEL: Repair = {
   name: "cancel",
   outcome: "cancelled",
+  done: (target) => `Cancelled ${target}`,
   summary: "Cancel a workflow, and undo its steps",
   details: "Only steps that have an undo are undone. A step that has started may still take effect. The command " +
     "fails if the workflow does not exist or has ended. With --service, the observer needs control: true.",
@@ -44,12 +39,12 @@ const CANCEL: Repair = {
   options: { ...REASON, wait: { help: "Wait until it is undone or terminated; fail if it has finished first" } },
   examples: ['order 17 --reason "Out of stock"', "order 17 --wait --timeout 1m", "export --tag tenant=acme"],
   fields: (args) => ({ reason: args.text("reason") }),
-  make: (writer, address, args) => writer.cancel(address, args.text("reason")),
 };
 
 const RETRY: Repair = {
   name: "retry",
   outcome: "retried",
+  done: (target) => `Retried ${target}`,
   summary: "Retry a held or failing workflow now",
   details: `Steps that are running are aborted, and start again. ${NEEDS}`,
   options: {
@@ -62,8 +57,7 @@ const RETRY: Repair = {
     "order 17 --to-version 2 --wait",
     "order --status held",
   ],
-  fields: (args) => ({ version: args.text("to-version") }),
-  make: (writer, address, args) => writer.retry(address, { version: args.text("to-version"), id: args.text("id") }),
+  fields: (args) => ({ version: args.text("to-version"), id: args.text("id") }),
 };
 
 const STEPS_REPEAT = "Completed steps are repeated. To keep them, fork a workflow instead, in code or in the " +
@@ -74,6 +68,7 @@ const ALL_UNDONE = "Refused, cancelled and terminated workflows count as undone 
 const RERUN: Repair = {
   name: "rerun",
   outcome: "rerun",
+  done: (target) => `Started ${target} again`,
   summary: "Run an undone workflow again, with all of its steps",
   details: `${STEPS_REPEAT} ${ALL_UNDONE}, so check that the work is still wanted. A rerun erases the history. It ` +
     "needs --service, and an observer with admin: true.",
@@ -81,7 +76,6 @@ const RERUN: Repair = {
   note: STEPS_REPEAT,
   options: WAIT,
   examples: ["order 17 --wait", "mail --status undone --error 503 --since 2h"],
-  make: (writer, address) => writer.rerun(address),
 };
 
 const SKIP_RUNS_UNDO = "If the workflow is cancelled or fails, the undo of a skipped step runs too.";
@@ -89,6 +83,7 @@ const SKIP_RUNS_UNDO = "If the workflow is cancelled or fails, the undo of a ski
 const SKIP: Repair = {
   name: "skip",
   outcome: "skipped",
+  done: (target, args) => `Skipped the ${args.has("undo") ? "undo of the step" : "step"} of ${target}`,
   summary: "Complete a held or failing step by hand",
   details: "Pause the workflow before you do the step's work by hand, or a retry may do that work too. " +
     `${SKIP_RUNS_UNDO} ${NEEDS}`,
@@ -113,6 +108,7 @@ const SKIP: Repair = {
 const PAUSE: Repair = {
   name: "pause",
   outcome: "paused",
+  done: (target) => `Paused ${target}`,
   summary: "Pause a workflow until it is resumed",
   details: `Running attempts finish, and children continue. A timeout can still cancel the workflow. ${NEEDS}`,
   warning: "A paused workflow still takes a slot in its queue. To stop a tenant, use pause-queue with --group.",
@@ -122,6 +118,7 @@ const PAUSE: Repair = {
 const RESUME: Repair = {
   name: "resume",
   outcome: "resumed",
+  done: (target) => `Resumed ${target}`,
   summary: "Continue a paused workflow",
   details: NEEDS,
   examples: ["order 17", "order --paused"],
@@ -130,6 +127,7 @@ const RESUME: Repair = {
 const WAKE: Repair = {
   name: "wake",
   outcome: "woken",
+  done: (target) => `Woke ${target}`,
   operand: "[sleep]",
   summary: "End the start delay or a sleep now",
   details: "Without a name, it ends the sleep that is due first, unless the workflow also waits for a step, a child " +
@@ -147,6 +145,7 @@ const NO_UNDOS = "Unlike a cancel, this undoes nothing. A running attempt may st
 const TERMINATE: Repair = {
   name: "terminate",
   outcome: "terminated",
+  done: (target) => `Terminated ${target}`,
   summary: "End a workflow without undoing its steps",
   details: `${NO_UNDOS} The children that only this workflow waits for end too. ${NEEDS}`,
   warning: NO_UNDOS,
@@ -161,6 +160,7 @@ const STEPS_RUN_AGAIN = "The steps from --from on, or else all steps, run again 
 const FORK: Repair = {
   name: "fork",
   outcome: "forked",
+  done: (target, args) => `Forked ${target} to ${nameOf(args.kind, args.text("to")!)}`,
   summary: "Start a copy of an ended workflow from a step",
   details: `${STEPS_RUN_AGAIN} ${NEEDS}`,
   warning: STEPS_RUN_AGAIN,
@@ -185,11 +185,14 @@ const KEY_IS_FREE = "The history and the result are gone for good. If the key is
 const DELETE: Repair = {
   name: "delete",
   outcome: "deleted",
+  done: (target) => `Deleted ${target}`,
   summary: "Delete a workflow that has ended",
   details: `${KEY_IS_FREE} ${NEEDS}`,
   warning: KEY_IS_FREE,
   examples: ["order 17", "mail --status done --until 30d"],
 };
+
+const DROPPING: Wording = { name: "drop", outcome: "dropped", done: (target) => `Dropped the delivery to ${target}` };
 
 const DROP: Command = {
   name: "drop",
@@ -202,7 +205,7 @@ const DROP: Command = {
     const address = addressOf(args);
     if (!args.has("id")) throw new UsageError('--id is missing: give a pending delivery that "cinema show" lists');
     const request = { action: "drop", ...address, id: args.text("id") };
-    await change({ what: "drop", address, args, context }, (target) => perform(target, request, "dropped"));
+    await change(DROPPING, args, context, (target) => serviceOf(target, "drop").repair(request));
   },
 };
 
@@ -227,14 +230,15 @@ function commandOf(repair: Repair): Command {
 }
 
 async function repairOne(repair: Repair, args: Arguments, context: CommandContext): Promise<void> {
-  const { name, outcome, note, make } = repair;
+  const { name } = repair;
   const address = addressOf(args);
   args.refuse(FILTERS, "with a key");
   const request = { action: name, ...address, ...await repair.fields?.(args, context) };
-  await change(
-    { what: name, address, args, context, note },
-    (target) => make?.(target.writer!, address, args) ?? perform(target, request, outcome),
-  );
+  await change(repair, args, context, (target) => {
+    // Of the repairs, only a cancel can also go through the inbox of a database.
+    if (repair === CANCEL) return target.writer!.cancel(address, args.text("reason"));
+    return serviceOf(target, name).repair(request);
+  });
 }
 
 async function repairMatching(repair: Repair, args: Arguments, context: CommandContext): Promise<void> {
@@ -245,16 +249,5 @@ async function repairMatching(repair: Repair, args: Arguments, context: CommandC
   }
   args.refuse(["wait", "id"], "with a filter");
   const request = { action: name, kind: args.kind, ...await repair.fields?.(args, context) };
-  await repairAll({ request, warning }, args, context);
-}
-
-async function perform(target: CliTarget, request: ActionRequest & KindAndKey, outcome: Repaired): Promise<Changed> {
-  const { action, kind, key } = request;
-  const control = controlOf(target, action);
-  const type = (await target.reader.kinds()).find(({ name }) => name === kind)?.type;
-  if (type === (action === "drop" ? "workflow" : "actor")) {
-    throw new Error(`Cannot ${action} ${nameOf(kind, key)}: it is ${type === "actor" ? "an actor" : "a workflow"}`);
-  }
-  await control.perform(request);
-  return { outcome };
+  await repairAll(request, warning, args, context);
 }

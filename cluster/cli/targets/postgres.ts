@@ -11,7 +11,7 @@ import { keyOf, kindOf } from "../../../src/durable/store/turn.ts";
 import type { AnyMessage } from "../../../src/message.ts";
 import { adviceFor } from "../../observer/stored/holds.ts";
 import type { CommandContext } from "../command.ts";
-import { nameOf, noWorkflow, UsageError } from "../errors.ts";
+import { nameOf, noWorkflow } from "../errors.ts";
 import { StoredReader } from "./stored.ts";
 import type { Changed, CliTarget, KindAndKey, StoreWriter } from "./target.ts";
 
@@ -71,14 +71,6 @@ class InboxWriter implements StoreWriter {
     // The inbox gives no reply, but a cancel is known not to end this kind of hold.
     const advice = adviceFor(error);
     return { outcome: "queued", held: advice.needsOtherCode ? { error, ...advice } : undefined };
-  }
-
-  retry(): never {
-    throw new UsageError("Only a running service can retry: use --service with the URL of its observer");
-  }
-
-  rerun(): never {
-    throw new UsageError("Only a running service can rerun: use --service with the URL of its observer");
   }
 
   async #typeOf({ kind }: KindAndKey): Promise<string | undefined> {
