@@ -47,8 +47,7 @@ export async function repairAll(
   if (warning !== undefined) terminal.note(warning);
   await warnOfOtherCode(service, request, filter, context);
   if (!args.has("yes")) await confirm(`${action} ${count === 1 ? "it" : `all ${count}`}`, context);
-  const countMax = args.has("yes") ? Number.MAX_SAFE_INTEGER : count;
-  await report(await follow(service.performOnAll(request, filter, countMax), count, context), request, args, context);
+  await report(await follow(service.performOnAll(request, filter, count), count, context), request, args, context);
 }
 
 /** Says beforehand if a retry or a cancel cannot help the newest of the workflows. */

@@ -195,6 +195,20 @@ Deno.test("a repair changes nothing if more workflows match than were confirmed"
   );
 });
 
+Deno.test("with --yes, a repair changes no more workflows than it has announced", async () => {
+  await using shop = await openShop();
+  await startOrders(shop, "wait", "running", ["1", "2"]);
+  await shop.entities.at(Orders, "1").pause();
+  await using proxy = serve(async (request, info) => {
+    if (request.method === "POST") await shop.entities.at(Orders, "2").pause();
+    return await shop.page(request, info);
+  });
+  await fails(
+    shop.cinema(`terminate order --paused --yes --service ${proxy.url}`),
+    /^1 workflow matches[^]*Nothing was changed.*more than the 1 that were confirmed: repeat the command/,
+  );
+});
+
 Deno.test("--error selects workflows for a list and a repair, and failures give the exit code 1", async () => {
   await using folder = await tempFolder();
   const path = `${folder.path}/shop.db`;
