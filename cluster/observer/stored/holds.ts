@@ -71,9 +71,27 @@ export class HoldTally {
   readonly #firsts: Map<string, RemainingHold> = new Map();
   #held = 0;
   #paused = 0;
+  #looks: Promise<unknown> = Promise.resolve();
 
-  /** Looks at a workflow that has just been repaired, and had the status `before`. */
-  async look(ref: Ref, before: WorkflowStatus): Promise<void> {
+  /**
+   * Begins to look at a workflow that has just been repaired, and had the status `before`. A look can take half a
+   * second, so a bulk repair goes on meanwhile.
+   */
+  look(ref: Ref, before: WorkflowStatus): void {
+    this.#looks = Promise.all([this.#looks, this.#count(ref, before)]);
+  }
+
+  /** Adds the counts to a line of the response. For the last line, it waits until they are complete. */
+  async addTo(line: RepairProgress): Promise<RepairProgress> {
+    if (line.isOver) await this.#looks;
+    return {
+      ...line,
+      ...this.#held > 0 && { held: this.#held, holds: [...this.#firsts.values()] },
+      ...this.#paused > 0 && { paused: this.#paused },
+    };
+  }
+
+  async #count(ref: Ref, before: WorkflowStatus): Promise<void> {
     const status = await statusAfterRepair(ref, before);
     if (status?.isPaused) this.#paused++;
     if (status?.kind !== "held") return;
@@ -82,13 +100,5 @@ export class HoldTally {
     const cause = sharedCauseOf(error);
     if (this.#firsts.has(cause) || this.#firsts.size === REPAIR_ERRORS_MAX) return;
     this.#firsts.set(cause, { key: ref.key, error, ...adviceFor(error) });
-  }
-
-  /** The fields for a line of the response. */
-  get fields(): Pick<RepairProgress, "held" | "holds" | "paused"> {
-    return {
-      ...this.#held > 0 && { held: this.#held, holds: [...this.#firsts.values()] },
-      ...this.#paused > 0 && { paused: this.#paused },
-    };
   }
 }

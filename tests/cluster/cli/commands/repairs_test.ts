@@ -2,6 +2,7 @@
 
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { Interruption } from "../../../../cluster/cli/errors.ts";
+import { REPAIRS_AT_ONCE } from "../../../../cluster/observer/limits.ts";
 import {
   DurableMethodActor,
   type Entities,
@@ -148,6 +149,29 @@ Deno.test("wake ends a delay or a named sleep, and otherwise says what the workf
   await fails(cinema("wake offer 1"), /not asleep, but waits for "receive paid/);
   await fails(cinema("wake offer 9"), /has not started/);
   assertEquals(await ok(cinema("wake offer --status running --yes")), "2 changed, 1 unchanged, 0 failed\n");
+});
+
+Deno.test("a bulk retry goes on while it watches whether the first workflows are held again", async () => {
+  await using shop = await openShop();
+  const count = REPAIRS_AT_ONCE + 1;
+  const allRetried = Promise.withResolvers<void>();
+  let attempts = 0;
+  const Refunds = workflow("refund", async (_: void, { step }) => {
+    await step("pay", () => {}, {
+      async undo() {
+        if (++attempts === 2 * count) allRetried.resolve();
+        if (attempts > count) await allRetried.promise;
+        throw new Rejection("The card is blocked");
+      },
+    });
+    throw new Rejection("Out of stock");
+  });
+  const entities = shop.entities as Entities;
+  entities.host(Refunds);
+  for (let n = 0; n < count; n++) await entities.at(Refunds, `${n}`).start();
+  await until(async () => await entities.count(Refunds, { status: "held" }) === count);
+  const { out } = await shop.cinema("retry refund --status held --yes");
+  assertEquals(out, `${count} changed (${count} of them held), 0 unchanged, 0 failed\n`);
 });
 
 Deno.test("a repair with a filter prints the count, and changes nothing without a confirmation", async () => {
