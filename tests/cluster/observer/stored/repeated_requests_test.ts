@@ -8,6 +8,7 @@ import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../
 import { ManualClock, Simulation } from "@cinema/cinema/testing";
 import { HERE } from "../../../support/observer.ts";
 import { replicaStarter } from "../../../support/simulated_replicas.ts";
+import { stub } from "../../../support/std_testing.ts";
 import { client, TOKEN } from "../client.ts";
 
 const DAY = 86_400_000;
@@ -175,6 +176,16 @@ Deno.test("a request that arrives at two replicas at the same time takes effect 
     assertEquals({ status: one.status, body: one.body }, { status: 200, body: other.body });
   }
   assertEquals({ paid: shop.paid, cents: (await shop.first.post(ADD)).body.reply.value }, { paid: ["0"], cents: 10 });
+});
+
+Deno.test("a request that prolongs a pause gets the same answer at another replica", async () => {
+  using shop = await service("another replica");
+  // The observer computes the end of a pause from the wall clock.
+  using _ = stub(Date, "now", () => shop.entities.system.clock.now());
+  const pause = { action: "pause-queue", kind: "nap" };
+  await shop.postTwice({ ...pause, forMs: DAY });
+  await shop.postTwice({ ...pause, forMs: 2 * DAY });
+  assertEquals((await shop.first.post({ ...pause, forMs: DAY })).status, 409, "a pause is not shortened");
 });
 
 Deno.test("a request is recognized after the replica that has handled it was killed", async () => {
