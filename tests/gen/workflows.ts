@@ -52,6 +52,7 @@ await import("../src/durable/workflow/journal/actor_cancels_test.ts");
 await import("../src/durable/workflow/journal/children_test.ts");
 await import("../src/durable/workflow/journal/failed_skip_test.ts");
 await import("../src/durable/workflow/journal/messages_test.ts");
+await import("../src/durable/workflow/journal/needless_retry_test.ts");
 await import("../src/durable/workflow/journal/requests_test.ts");
 await import("../src/durable/workflow/journal/reruns_test.ts");
 await import("../src/durable/workflow/journal/reuse_test.ts");
