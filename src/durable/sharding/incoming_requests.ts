@@ -59,7 +59,7 @@ export class IncomingRequests {
     if (request.isLoan) {
       kind.borrowed.add(index);
       await kind.own.take(index);
-    } else if (kind.assignedNodes[index] === peers.self) balancer.takeUnasked(request.kind, index);
+    } else if (kind.assignedNodes[index] === peers.self) balancer.claimInBackground(request.kind, index);
   }
 
   #receiveOwns(request: OwnsRequest, call: IncomingCall): PeerResponse | Promise<PeerResponse> {
@@ -81,7 +81,7 @@ export class IncomingRequests {
       case "loan":
         return this.#receiveLoan(request.loan);
       case "running":
-        return running.answers.answer(request.question).then((value) => ({ kind: "reply", value }));
+        return running.responder.respond(request.query).then((value) => ({ kind: "reply", value }));
     }
   }
 

@@ -4,7 +4,7 @@
  */
 
 import type { HomeContext } from "../../host/entities_home.ts";
-import type { Stored } from "../leases/stored.ts";
+import type { StoreAccess } from "../leases/stored.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import type { Peers } from "../protocol/peers.ts";
 
@@ -12,7 +12,7 @@ export interface ExclusiveOptions {
   readonly context: HomeContext;
   readonly peers: Peers;
   /** Undefined without a store. */
-  readonly stored: Stored | undefined;
+  readonly stored: StoreAccess | undefined;
   /** The number of shards per kind. */
   readonly shards: number;
   /** All kinds that are known here, by name. */

@@ -17,7 +17,7 @@ export interface OwnerRead {
 /** Reads the owners of one kind's shards, one read at a time. */
 export class OwnerReads {
   /** How many reads have begun. A read with a higher number shows the store as it is now, or later. */
-  begun = 0;
+  startedCount = 0;
   readonly #store: SharedStore;
   readonly #kind: string;
   /** The last read, which may have ended, or may still wait for the one before it. */
@@ -32,13 +32,13 @@ export class OwnerReads {
   after(number: number): OwnerRead {
     if (this.#last === undefined || this.#last.number <= number) {
       const claimed = Promise.allSettled([this.#last?.claimed]).then(() => this.#read());
-      this.#last = { number: this.begun + 1, claimed };
+      this.#last = { number: this.startedCount + 1, claimed };
     }
     return this.#last;
   }
 
   async #read(): Promise<ClaimedShards> {
-    this.begun++;
+    this.startedCount++;
     const rows = await this.#store.owned([this.#kind]);
     return new Map(rows.map(({ index, owner }) => [index, owner]));
   }

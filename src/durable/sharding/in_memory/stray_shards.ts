@@ -52,7 +52,7 @@ export class StrayShards {
   }
 
   /** Notes that a stray shard has opened or got a request. */
-  used(index: number): void {
+  recordUse(index: number): void {
     this.#checkAfter(UNUSED_MS, index, this.#options.clock.now() + WORK_MS);
   }
 

@@ -30,7 +30,7 @@ export class DuplicateNodeWatch {
   #previous: Lease | undefined;
   #overlap: Overlap | undefined;
   #quarantine: Semaphore | undefined;
-  #ended = 0;
+  #endedCount = 0;
 
   constructor(node: string, clock: Clock, emit: (event: DurableEvent) => void) {
     this.#node = node;
@@ -40,7 +40,7 @@ export class DuplicateNodeWatch {
 
   /** How many times a duplicate process has stopped. Each may have left shards that this one mistakes for its own. */
   get ended(): number {
-    return this.#ended;
+    return this.#endedCount;
   }
 
   /**
@@ -54,7 +54,7 @@ export class DuplicateNodeWatch {
   }
 
   /** Processes a heartbeat's reply. Pass undefined if there was none, since the heartbeat may still be stored. */
-  heard(lease: Lease | undefined): void {
+  recordHeartbeat(lease: Lease | undefined): void {
     const previous = this.#previous;
     this.#previous = lease;
     if (lease === undefined || previous?.timeline !== lease.timeline) return;
@@ -80,6 +80,6 @@ export class DuplicateNodeWatch {
   #endOverlap(): void {
     this.#overlap?.over.resolve();
     this.#overlap = undefined;
-    this.#ended++;
+    this.#endedCount++;
   }
 }

@@ -31,17 +31,17 @@ export class Heartbeat {
   readonly #emit: (event: DurableEvent) => void;
   readonly #housekeeper: Housekeeper;
   readonly #unlisted: UnlistedMembers;
-  #living: ReadonlySet<string> = new Set();
+  #liveNodes: ReadonlySet<string> = new Set();
   /** For each node without a lease, the time at which `silentMs` first noticed that. */
   readonly #silentSince: Map<string, number> = new Map();
   #renewedAt = -Infinity;
-  #backAt = -Infinity;
+  #recoveredAt = -Infinity;
   /** Counts how often the lease was renewed after it had run out. */
   #lapses = 0;
   #timeline = "";
   #restartedAt = -Infinity;
   readonly #pastTimelines: Set<string | undefined> = new Set();
-  #beating: Promise<void> | undefined;
+  #pendingBeat: Promise<void> | undefined;
   #reportingLoss: Promise<void> | undefined;
   /** Set from a failed call to the store until the next heartbeat succeeds. */
   #outage: { readonly error: unknown } | undefined;
@@ -49,8 +49,8 @@ export class Heartbeat {
   /** The shard releases that the store has not confirmed yet, by shard id. */
   readonly #unreleased: Map<string, { readonly shard: SharedShard; readonly claim: Claim }> = new Map();
   /** The offset from the local clock to the store's time. */
-  #ahead = 0;
-  #latest = -Infinity;
+  #storeClockOffset = 0;
+  #latestTime = -Infinity;
   /** The store's time at the last heartbeat. */
   #leaseTime = -Infinity;
 
@@ -71,18 +71,18 @@ export class Heartbeat {
   }
 
   /** The nodes that had a lease at the last heartbeat. */
-  get living(): ReadonlySet<string> {
-    return this.#living;
+  get liveNodes(): ReadonlySet<string> {
+    return this.#liveNodes;
   }
 
   /** Whether another node may have a lease. During a store outage, that includes members that joined meanwhile. */
   mayHaveLease(node: string): boolean {
-    return this.#living.has(node) || (this.isLeaseExpired && !this.#unlisted.has(node));
+    return this.#liveNodes.has(node) || (this.isLeaseExpired && !this.#unlisted.has(node));
   }
 
   /** Returns how long another node has had no lease, counted from the first call that noticed it. */
   silentMs(node: string): number {
-    if (this.#living.has(node)) return 0;
+    if (this.#liveNodes.has(node)) return 0;
     const since = this.#silentSince.get(node) ?? this.#clock.now();
     this.#silentSince.set(node, since);
     return this.#clock.now() - since;
@@ -129,8 +129,8 @@ export class Heartbeat {
   }
 
   /** The time since the last store outage ended, that is, since an expiring lease was last renewed. */
-  get backForMs(): number {
-    return this.#clock.now() - this.#backAt;
+  get msSinceRecovery(): number {
+    return this.#clock.now() - this.#recoveredAt;
   }
 
   /**
@@ -139,7 +139,7 @@ export class Heartbeat {
    */
   async checkLease(): Promise<void> {
     // A heartbeat in flight may be too old to renew the lease, so wait for it and then send another if needed.
-    if (this.isLeaseExpired) await this.#beating;
+    if (this.isLeaseExpired) await this.#pendingBeat;
     if (this.isLeaseExpired) await this.#beatOnce();
     if (!this.isLeaseExpired) return;
     const text = `Cannot use ${this.#store.name}: it did not renew the lease of this node within ${LEASE_MS} ms`;
@@ -169,7 +169,7 @@ export class Heartbeat {
 
   /** Returns the store's time in Unix milliseconds. The result never decreases. */
   now(): number {
-    return this.#latest = Math.max(this.#latest, this.#ahead + this.#clock.now());
+    return this.#latestTime = Math.max(this.#latestTime, this.#storeClockOffset + this.#clock.now());
   }
 
   /** Sends the first heartbeat. Rejects if the store cannot be used. */
@@ -181,7 +181,7 @@ export class Heartbeat {
 
   /** Sends a heartbeat, unless the previous one is still pending. */
   async beat(): Promise<void> {
-    if (this.#beating === undefined) await this.#beatOnce();
+    if (this.#pendingBeat === undefined) await this.#beatOnce();
   }
 
   /** Ends the lease, so that other nodes can take this node's shards at once. */
@@ -200,7 +200,7 @@ export class Heartbeat {
   }
 
   #beatOnce(): Promise<void> {
-    return this.#beating ??= this.#renew().finally(() => this.#beating = undefined);
+    return this.#pendingBeat ??= this.#renew().finally(() => this.#pendingBeat = undefined);
   }
 
   async #renew(): Promise<void> {
@@ -216,7 +216,7 @@ export class Heartbeat {
       // A reply that was delayed by the outage may be too old to renew the lease.
       if (!this.isFailing) this.#notifyListeners();
     } catch (error) {
-      this.duplicates.heard(undefined);
+      this.duplicates.recordHeartbeat(undefined);
       this.#failed(error);
     }
     this.onBeat?.();
@@ -243,20 +243,20 @@ export class Heartbeat {
   /** Records a renewal. The lease is timed from the request, which is the earliest that it can have started. */
   #renewed(lease: Lease, askedAt: number, members: MemberUids): void {
     const { now, nodes, timeline } = lease;
-    this.duplicates.heard(lease);
+    this.duplicates.recordHeartbeat(lease);
     if (this.isLeaseExpired) this.#lapses++;
-    if (this.isLeaseExpiring && this.#renewedAt > -Infinity) this.#backAt = this.#clock.now();
+    if (this.isLeaseExpiring && this.#renewedAt > -Infinity) this.#recoveredAt = this.#clock.now();
     this.#renewedAt = askedAt;
-    this.#ahead = now - this.#clock.now();
+    this.#storeClockOffset = now - this.#clock.now();
     warnIfSetBack("the database server", this.#leaseTime - now);
     this.#leaseTime = now;
-    this.#living = new Set(nodes);
-    this.#unlisted.listed(members, this.#living);
+    this.#liveNodes = new Set(nodes);
+    this.#unlisted.recordLeaseHolders(members, this.#liveNodes);
     for (const node of nodes) this.#silentSince.delete(node);
     if (timeline !== this.#timeline && this.#timeline !== "") this.#restartedAt = this.#clock.now();
     if (timeline !== this.#timeline) this.#pastTimelines.add(this.#timeline);
     this.#pastTimelines.delete(timeline);
     this.#timeline = timeline;
-    this.#housekeeper.heard(lease);
+    this.#housekeeper.recordHeartbeat(lease);
   }
 }

@@ -11,7 +11,7 @@ import type { Heartbeat } from "./heartbeat.ts";
 import { OUTAGE_GRACE } from "../limits.ts";
 import { graceRequest } from "../protocol/owns_requests.ts";
 import type { Peers } from "../protocol/peers.ts";
-import { agreesToSpare, type Standing, standingOf } from "./outage_grace_rules.ts";
+import { grantsGrace, type LeaseStatus, leaseStatusOf } from "./outage_grace_rules.ts";
 
 export interface OutageGraceOptions {
   readonly heartbeat: Heartbeat;
@@ -28,9 +28,9 @@ export class OutageGrace {
   readonly #clock: Clock;
   readonly #isHost: (node: string) => boolean;
   /** For each other node, the time until which it has promised not to claim this node's shards. */
-  readonly #got: Map<string, number> = new Map();
+  readonly #promisesReceived: Map<string, number> = new Map();
   /** For each other node, the time until which this node has promised not to claim its shards. */
-  readonly #given: Map<string, number> = new Map();
+  readonly #promisesGiven: Map<string, number> = new Map();
 
   constructor({ heartbeat, peers, clock, isHost }: OutageGraceOptions) {
     this.#heartbeat = heartbeat;
@@ -39,39 +39,39 @@ export class OutageGrace {
     this.#isHost = isHost;
   }
 
-  get standing(): Standing {
-    const promises = this.#rivals().map((node) => this.#got.get(node));
-    return standingOf({ hasLease: !this.#heartbeat.isLeaseExpired, promises }, this.#clock.now());
+  get leaseStatus(): LeaseStatus {
+    const promises = this.#competitors().map((node) => this.#promisesReceived.get(node));
+    return leaseStatusOf({ hasLease: !this.#heartbeat.isLeaseExpired, promises }, this.#clock.now());
   }
 
   /** Whether another node may be claiming this node's shards. The check is cheap while the lease is valid. */
   get isExposed(): boolean {
-    return this.#heartbeat.isLeaseExpired && this.standing === "exposed";
+    return this.#heartbeat.isLeaseExpired && this.leaseStatus === "exposed";
   }
 
   /** The nodes whose shards this one has promised not to take. */
   get spared(): Pick<ReadonlySet<string>, "has" | "size"> {
-    return this.#given;
+    return this.#promisesGiven;
   }
 
   /** Handles a node's request not to claim its shards during an outage. Returns whether this node agrees. */
   spare(node: string): boolean {
-    const { isLeaseExpiring: isInOutage, backForMs, living } = this.#heartbeat;
-    const agrees = agreesToSpare({
-      isAskerRespected: living.has(node) || this.#given.has(node),
+    const { isLeaseExpiring: isInOutage, msSinceRecovery, liveNodes } = this.#heartbeat;
+    const agrees = grantsGrace({
+      honorsRequester: liveNodes.has(node) || this.#promisesGiven.has(node),
       isInOutage,
-      backForMs,
+      msSinceRecovery,
     });
-    if (agrees) this.#given.set(node, this.#clock.now() + OUTAGE_GRACE.promiseMs);
+    if (agrees) this.#promisesGiven.set(node, this.#clock.now() + OUTAGE_GRACE.promiseMs);
     return agrees;
   }
 
   /** Drops expired grace periods, and requests new ones if the lease is expiring. Called with each heartbeat. */
   renew(): void {
     const now = this.#clock.now();
-    for (const [node, until] of this.#given) if (until <= now) this.#given.delete(node);
-    if (!this.#heartbeat.isLeaseExpiring) return this.#got.clear();
-    for (const node of this.#rivals()) this.#ask(node).catch(ignore("A silent rival has promised nothing"));
+    for (const [node, until] of this.#promisesGiven) if (until <= now) this.#promisesGiven.delete(node);
+    if (!this.#heartbeat.isLeaseExpiring) return this.#promisesReceived.clear();
+    for (const node of this.#competitors()) this.#ask(node).catch(ignore("A silent rival has promised nothing"));
   }
 
   /** Requests a grace period. It is timed from the request, so it expires here before it does on the other node. */
@@ -79,16 +79,16 @@ export class OutageGrace {
     const until = this.#clock.now() + OUTAGE_GRACE.promiseMs;
     const options = { timeout: OUTAGE_GRACE.promiseMs, about: { target: node, messageType: "owns" } };
     const response = await this.#peers.ask(node, graceRequest(this.#peers.self), options);
-    if (response.kind === "reply" && response.value === true) this.#got.set(node, until);
+    if (response.kind === "reply" && response.value === true) this.#promisesReceived.set(node, until);
   }
 
   /** The nodes that could claim this node's shards. Empty without a cluster, where the store reveals a takeover. */
-  #rivals(): readonly string[] {
+  #competitors(): readonly string[] {
     const peers = this.#peers;
     if (peers.isAlone) return [];
-    const { living } = this.#heartbeat;
-    return [...new Set([...living, ...peers.members()])].filter((node) =>
-      node !== peers.self && !peers.hasEnded(node) && (living.has(node) || this.#isHost(node))
+    const { liveNodes } = this.#heartbeat;
+    return [...new Set([...liveNodes, ...peers.members()])].filter((node) =>
+      node !== peers.self && !peers.hasEnded(node) && (liveNodes.has(node) || this.#isHost(node))
     );
   }
 }

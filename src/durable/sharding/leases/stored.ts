@@ -8,7 +8,7 @@ import type { Heartbeat } from "./heartbeat.ts";
 import type { OutageGrace } from "./outage_grace.ts";
 
 /** The shared store, with the heartbeat and the outage grace period that protect this node's shard ownership. */
-export interface Stored {
+export interface StoreAccess {
   readonly store: SharedStore;
   readonly heartbeat: Heartbeat;
   readonly grace: OutageGrace;

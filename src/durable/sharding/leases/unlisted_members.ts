@@ -23,9 +23,9 @@ export class UnlistedMembers {
     return new Map(this.#peers.members().map((node) => [node, this.#peers.runOf?.(node)]));
   }
 
-  /** Records which of `members` are missing from `living`, the lease holders that the store has listed. */
-  listed(members: MemberUids, living: ReadonlySet<string>): void {
-    this.#unlisted = new Map([...members].filter(([node]) => !living.has(node)));
+  /** Records which of `members` are missing from `liveNodes`, the lease holders that the store has listed. */
+  recordLeaseHolders(members: MemberUids, liveNodes: ReadonlySet<string>): void {
+    this.#unlisted = new Map([...members].filter(([node]) => !liveNodes.has(node)));
   }
 
   /** Whether a member had no lease at the last heartbeat. A node that has restarted since counts as a new member. */

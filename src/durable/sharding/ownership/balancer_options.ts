@@ -6,7 +6,7 @@
 import type { Hosting } from "../../host/features.ts";
 import type { HomeContext } from "../../host/entities_home.ts";
 import type { InMemoryKind } from "../../host/in_memory_kind.ts";
-import type { Stored } from "../leases/stored.ts";
+import type { StoreAccess } from "../leases/stored.ts";
 import type { Peers } from "../protocol/peers.ts";
 import type { ShardedKind } from "../routing/sharded_kind.ts";
 
@@ -14,7 +14,7 @@ export interface BalancerOptions {
   readonly context: HomeContext;
   readonly peers: Peers;
   /** Undefined without a store, in which case shards move to their assigned nodes immediately. */
-  readonly stored: Stored | undefined;
+  readonly stored: StoreAccess | undefined;
   /** The number of shards per kind. */
   readonly shards: number;
   /** All kinds that are known here, by name. */

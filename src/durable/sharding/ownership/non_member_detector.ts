@@ -18,9 +18,9 @@ export class NonMemberDetector {
   }
 
   /** Compares the cluster's members with the lease holders that the last heartbeat listed. */
-  look(): void {
+  check(): void {
     const { context: { clock, emit }, peers, stored } = this.#options;
-    const nodes = [...stored!.heartbeat.living].filter((node) => !peers.isMember(node));
+    const nodes = [...stored!.heartbeat.liveNodes].filter((node) => !peers.isMember(node));
     const now = clock.now();
     // A new node may appear in the store before it appears in the membership.
     const dueAt = (node: string) => this.#dueAt.get(node) ?? now + LEASE_MS + (peers.joinMsMax?.(node) ?? 0);

@@ -24,7 +24,7 @@ export function loansOf({ name, permits }: HostedWorkflow, options: BalancerOpti
     const { own } = kinds.get(name)!;
     return new Map(own.open.flatMap((index) => {
       const workflows = workflowsOf(own.get(index), name);
-      return workflows === undefined || moves.departures.has(workflows) ? [] : [[index, workflows.load]];
+      return workflows === undefined || moves.postponedMoves.has(workflows) ? [] : [[index, workflows.load]];
     }));
   }
 
@@ -32,7 +32,7 @@ export function loansOf({ name, permits }: HostedWorkflow, options: BalancerOpti
   async function lend(index: number, borrower: string): Promise<boolean> {
     const shard = kinds.get(name)!.own.get(index)!;
     const isWanted = () => shard.isOpen && partners().includes(borrower);
-    if (!await moves.departures.prepare(workflowsOf(shard, name)!, isWanted)) return false;
+    if (!await moves.postponedMoves.prepare(workflowsOf(shard, name)!, isWanted)) return false;
     await moves.giveUp(name, index, borrower);
     counts.lentShards++;
     return true;
@@ -47,6 +47,6 @@ export function loansOf({ name, permits }: HostedWorkflow, options: BalancerOpti
     partners,
     loads,
     lend,
-    askStore: () => stored!.store.owned([]),
+    probeStore: () => stored!.store.owned([]),
   });
 }

@@ -9,7 +9,7 @@ import { ShardLostError } from "../../actor/gate.ts";
 import { isHostedWorkflow } from "../../host/features.ts";
 import { INBOX_KIND } from "../../store/inbox.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";
-import { BEATS_PER_SEARCH, UNASKED_MOVES_MAX } from "../limits.ts";
+import { BACKGROUND_MOVES_MAX, BEATS_PER_SEARCH } from "../limits.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 import { shardsToTake } from "../placement/placement.ts";
@@ -18,7 +18,7 @@ import type { BalancerOptions } from "./balancer_options.ts";
 import { claimHolder } from "./local_shards.ts";
 
 /** The shards of a kind that this node had when it queried the store, and the ownership rows that came back. */
-interface Compared {
+interface OwnershipSnapshot {
   readonly name: string;
   readonly kind: ShardedKind;
   /** The local shards by index. The value is undefined for a shard that was being claimed or moving away. */
@@ -30,7 +30,7 @@ interface Compared {
 export class ShardReconciler {
   readonly #options: BalancerOptions;
   readonly #isLeaving: () => boolean;
-  readonly #takes: Semaphore = new Semaphore(UNASKED_MOVES_MAX);
+  readonly #claimPermits: Semaphore = new Semaphore(BACKGROUND_MOVES_MAX);
   #beats = 0;
   /** Whether owners may have changed since the shards were last compared with the store. */
   #needsReconcile = true;
@@ -55,8 +55,8 @@ export class ShardReconciler {
     const { peers, stored } = this.#options;
     const { heartbeat } = stored!;
     // Without a cluster, polling the store is the only way to learn quickly that another process has taken over.
-    const hasRival = peers.isAlone && heartbeat.living.size > 1;
-    const isDue = ++this.#beats % BEATS_PER_SEARCH === 0 || hasRival || heartbeat.timeline !== this.#timeline;
+    const hasCompetitor = peers.isAlone && heartbeat.liveNodes.size > 1;
+    const isDue = ++this.#beats % BEATS_PER_SEARCH === 0 || hasCompetitor || heartbeat.timeline !== this.#timeline;
     this.#timeline = heartbeat.timeline;
     if (isDue || heartbeat.duplicates.ended > this.#duplicatesEnded) this.#needsReconcile = true;
     if (!this.#needsReconcile || this.#isReconciling) return;
@@ -66,9 +66,9 @@ export class ShardReconciler {
   }
 
   /** Claims a shard in the background, so that its timers and workflows continue without an incoming message. */
-  takeUnasked(name: string, index: number, over?: number): void {
-    this.#takes.run(async () => {
-      const shard = await this.#options.kinds.get(name)!.own.take(index, { over, isUnasked: true });
+  claimInBackground(name: string, index: number, over?: number): void {
+    this.#claimPermits.run(async () => {
+      const shard = await this.#options.kinds.get(name)!.own.take(index, { over, isBackground: true });
       if (shard.isOpen) await shard.checked;
     }).catch(ignore("A later round retries"));
   }
@@ -79,7 +79,7 @@ export class ShardReconciler {
    */
   async #reconcile(): Promise<void> {
     const { context: { builtIns }, kinds, hosted, stored } = this.#options;
-    const { store, heartbeat: { living, duplicates: { ended } } } = stored!;
+    const { store, heartbeat: { liveNodes, duplicates: { ended } } } = stored!;
     // Take a snapshot first: the result may be stale for a shard that is claimed or released during the query.
     const before = [...kinds].map(([name, kind]) => {
       return { name, kind, local: new Map(kind.own.indexes.map((index) => [index, kind.own.get(index)])) };
@@ -96,14 +96,14 @@ export class ShardReconciler {
     for (const { name, kind, local } of before) {
       const rows = owned.get(name) ?? [];
       kind.setVersions(rows.filter(({ index }) => !kind.own.has(index)));
-      const compared = { name, kind, local, rows };
-      this.#dropTaken(compared, hasDuplicateEnded);
-      this.#takeOrphans(compared, living);
+      const snapshot = { name, kind, local, rows };
+      this.#dropTaken(snapshot, hasDuplicateEnded);
+      this.#takeOrphans(snapshot, liveNodes);
     }
   }
 
   /** Drops the shards that the store has given to another process. */
-  #dropTaken({ name, kind: { own }, local, rows }: Compared, hasDuplicateEnded: boolean): void {
+  #dropTaken({ name, kind: { own }, local, rows }: OwnershipSnapshot, hasDuplicateEnded: boolean): void {
     const ours = rows.filter(({ owner }) => owner === this.#options.peers.self);
     const epochs = new Map(ours.map(({ index, epoch }) => [index, epoch]));
     for (const [index, shard] of local) {
@@ -116,7 +116,10 @@ export class ShardReconciler {
   }
 
   /** Claims the shards that are assigned to this node and have no live owner. */
-  #takeOrphans({ name, kind: { own, assignedNodes }, local, rows }: Compared, living: ReadonlySet<string>): void {
+  #takeOrphans(
+    { name, kind: { own, assignedNodes }, local, rows }: OwnershipSnapshot,
+    liveNodes: ReadonlySet<string>,
+  ): void {
     const { peers } = this.#options;
     // A process without a cluster takes all shards, so that its predecessor keeps none.
     const wanted = peers.isAlone
@@ -124,8 +127,10 @@ export class ShardReconciler {
       : rows;
     const free = wanted.filter(({ index }) => !local.has(index) && !own.has(index));
     const hasEnded = (node: string) => peers.hasEnded(node);
-    for (const { index, over } of shardsToTake({ self: peers.self, assignedNodes }, free, { living, hasEnded })) {
-      this.takeUnasked(name, index, over);
+    for (
+      const { index, over } of shardsToTake({ self: peers.self, assignedNodes }, free, { liveNodes, hasEnded })
+    ) {
+      this.claimInBackground(name, index, over);
     }
   }
 

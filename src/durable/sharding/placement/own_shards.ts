@@ -50,37 +50,37 @@ export interface LocalShard {
 }
 
 /** The result of an unsuccessful attempt to claim a shard. */
-export interface Elsewhere {
+export interface OwnedElsewhere {
   readonly isOpen?: undefined;
   /** The node that owns the shard, if known. */
   readonly owner: string | undefined;
 }
 
 /** Whether a claim was unsuccessful. False for a shard that was claimed, even if it has closed since. */
-export function isElsewhere(taken: LocalShard | Elsewhere): taken is Elsewhere {
+export function isElsewhere(taken: LocalShard | OwnedElsewhere): taken is OwnedElsewhere {
   return taken.isOpen === undefined;
 }
 
-type OwnState =
+type OwnShardState =
   | { readonly kind: "open"; readonly shard: LocalShard }
   | {
     readonly kind: "taking" | "leaving";
     readonly shard?: LocalShard;
-    readonly done: Promise<LocalShard | Elsewhere>;
+    readonly done: Promise<LocalShard | OwnedElsewhere>;
   };
 
 export interface TakeOptions {
   /** The epoch of a previous owner that is known to have ended, and whose claim may be overridden. */
   readonly over?: number | undefined;
   /** Whether no message waits for the shard, so that it may stay dormant. */
-  readonly isUnasked?: boolean;
+  readonly isBackground?: boolean;
 }
 
 export interface OwnShardsOptions {
   /** Claims a shard, unless another node owns it. */
-  readonly claim: (index: number, options?: TakeOptions) => Promise<LocalShard | Elsewhere>;
+  readonly claim: (index: number, options?: TakeOptions) => Promise<LocalShard | OwnedElsewhere>;
   /** Called when a shard was claimed, moved or lost, or a claim failed. `elsewhere` names any other owner. */
-  readonly settled: (index: number, elsewhere: Elsewhere | undefined) => void;
+  readonly settled: (index: number, elsewhere: OwnedElsewhere | undefined) => void;
   /** Called when new messages to a shard no longer have to wait for those that its previous owner forwards. */
   readonly unblocked: (index: number) => void;
 }
@@ -88,13 +88,13 @@ export interface OwnShardsOptions {
 /** Tracks the state of this node's shards of one kind. */
 export class OwnShards {
   readonly #options: OwnShardsOptions;
-  readonly #states: Map<number, OwnState> = new Map();
+  readonly #states: Map<number, OwnShardState> = new Map();
   /** The pending closes of lost or released shards whose actors have not stopped yet. */
   readonly #ending: Map<Promise<unknown>, LocalShard> = new Map();
   /** For each lost or released shard, a promise that resolves when it has forwarded all of its messages. */
   readonly #forwarding: Map<number, Promise<unknown>> = new Map();
   /** The shards whose previous owner is still forwarding messages to this node. */
-  readonly #expected: Map<number, Delay> = new Map();
+  readonly #expectedForwarding: Map<number, Delay> = new Map();
 
   constructor(options: OwnShardsOptions) {
     this.#options = options;
@@ -145,7 +145,7 @@ export class OwnShards {
    * Returns the shard, claiming it if it is free. Waits for a claim or move in progress. Callers share one
    * promise, so that their messages continue in the order of arrival.
    */
-  take(index: number, options?: TakeOptions): Promise<LocalShard | Elsewhere> {
+  take(index: number, options?: TakeOptions): Promise<LocalShard | OwnedElsewhere> {
     this.#dropIfClosed(index);
     const state = this.#states.get(index);
     if (state !== undefined) return state.kind === "open" ? Promise.resolve(state.shard) : state.done;
@@ -154,7 +154,7 @@ export class OwnShards {
 
   /** Takes a shard for which no message waits. Resolves when it is running, has no work, or has another owner. */
   async takeAndCheck(index: number): Promise<void> {
-    const shard = await this.take(index, { isUnasked: true });
+    const shard = await this.take(index, { isBackground: true });
     if (!shard.isOpen) return;
     await shard.checked;
     // A shard that is lost during its check does not wake, even if it has work.
@@ -186,19 +186,19 @@ export class OwnShards {
 
   /** Delays new messages until `wait` ends, so that they do not overtake those that the previous owner forwards. */
   expectForwarding(index: number, wait: Delay): void {
-    const earlier = this.#expected.get(index);
-    this.#expected.set(index, wait);
+    const earlier = this.#expectedForwarding.get(index);
+    this.#expectedForwarding.set(index, wait);
     earlier?.end();
     wait.over.then(() => {
-      if (this.#expected.get(index) !== wait) return;
-      this.#expected.delete(index);
+      if (this.#expectedForwarding.get(index) !== wait) return;
+      this.#expectedForwarding.delete(index);
       this.#options.unblocked(index);
     });
   }
 
   /** Returns the pending wait for the messages that a shard's previous owner is forwarding, if any. */
   expectedForwarding(index: number): Delay | undefined {
-    return this.#expected.get(index);
+    return this.#expectedForwarding.get(index);
   }
 
   /** Pending while a lost or released shard forwards its messages. Later messages wait, to preserve their order. */
@@ -208,7 +208,7 @@ export class OwnShards {
 
   /** Whether messages of a shard are being forwarded, by this node or to it. */
   isForwarding(index: number): boolean {
-    return this.#forwarding.has(index) || this.#expected.has(index);
+    return this.#forwarding.has(index) || this.#expectedForwarding.has(index);
   }
 
   /** Drops the in-memory shards whose lease has lapsed. */
@@ -241,10 +241,10 @@ export class OwnShards {
   /** Tracks a shard while it is being claimed or, if `leaving` is given, moved. */
   #track(
     index: number,
-    change: Promise<LocalShard | Elsewhere>,
+    change: Promise<LocalShard | OwnedElsewhere>,
     leaving?: LocalShard,
-  ): Promise<LocalShard | Elsewhere> {
-    const settle = (result: LocalShard | Elsewhere): LocalShard | Elsewhere => {
+  ): Promise<LocalShard | OwnedElsewhere> {
+    const settle = (result: LocalShard | OwnedElsewhere): LocalShard | OwnedElsewhere => {
       // The shard was lost during its move, and may have been claimed again since.
       if (this.#states.get(index) !== state) return result;
       // A claimed shard may already be closed, if it was lost while it was opening.
@@ -258,7 +258,7 @@ export class OwnShards {
       settle({ owner: undefined });
       throw error;
     });
-    const state: OwnState = leaving === undefined
+    const state: OwnShardState = leaving === undefined
       ? { kind: "taking", done }
       : { kind: "leaving", shard: leaving, done };
     this.#states.set(index, state);

@@ -24,18 +24,18 @@ export function assignByVersion(
   hosts: ReadonlyMap<string, number>,
 ): readonly string[] {
   const newest = Math.max(...hosts.values());
-  const among = new Map<number, readonly string[]>();
+  const assignmentsByVersion = new Map<number, readonly string[]>();
   // Older nodes ignore versions and compute this basic assignment, so keep it wherever the host is new enough.
   return assignShards(kind, versions.length, [...hosts.keys()]).map((assigned, index) => {
     const needed = Math.min(versions[index]!, newest);
     if (hosts.get(assigned)! >= needed) return assigned;
-    if (!among.has(needed)) {
-      among.set(
+    if (!assignmentsByVersion.has(needed)) {
+      assignmentsByVersion.set(
         needed,
         assignShards(kind, versions.length, [...hosts.keys()].filter((node) => hosts.get(node)! >= needed)),
       );
     }
-    return among.get(needed)![index]!;
+    return assignmentsByVersion.get(needed)![index]!;
   });
 }
 
@@ -47,13 +47,13 @@ export function assignByVersion(
  */
 export function assignShards(kind: string, shards: number, nodes: readonly string[]): readonly string[] {
   if (nodes.length === 0) return [];
-  const most = Math.ceil(SLACK * shards / nodes.length);
+  const shardsMax = Math.ceil(SLACK * shards / nodes.length);
   const loads = new Map(nodes.map((node) => [node, 0]));
   return Array.from({ length: shards }, (_, index) => {
     let best = "";
     let bestScore = -1;
     for (const [node, load] of loads) {
-      if (load === most) continue;
+      if (load === shardsMax) continue;
       const score = hash(`${node}\0${kind}/${index}`);
       if (score < bestScore || (score === bestScore && node < best)) continue;
       best = node;
@@ -65,7 +65,7 @@ export function assignShards(kind: string, shards: number, nodes: readonly strin
 }
 
 /** One node's view of the placement of a kind's shards. */
-export interface Situation {
+export interface PlacementView {
   /** The name of this node. */
   readonly self: string;
   /** The assigned node of each shard; empty while no node hosts the kind. */
@@ -77,7 +77,7 @@ export interface Situation {
  * membership has been stable for `STABLE_MS`.
  */
 export function shardsToGiveUp(
-  { self, assignedNodes }: Situation,
+  { self, assignedNodes }: PlacementView,
   { open, leaving, stableMs }: {
     readonly open: readonly number[];
     readonly leaving: number;
@@ -85,12 +85,12 @@ export function shardsToGiveUp(
   },
 ): readonly number[] {
   if (stableMs < STABLE_MS) return [];
-  const most = Math.max(1, Math.floor(assignedNodes.length * MOVING_SHARE));
-  return open.filter((index) => assignedNodes[index] !== self).slice(0, Math.max(0, most - leaving));
+  const shardsMax = Math.max(1, Math.floor(assignedNodes.length * MOVING_SHARE));
+  return open.filter((index) => assignedNodes[index] !== self).slice(0, Math.max(0, shardsMax - leaving));
 }
 
 /** A shard to claim. `over` is the epoch of a previous owner that is known to have ended. */
-export interface Orphan {
+export interface OrphanedShard {
   readonly index: number;
   readonly over?: number | undefined;
 }
@@ -100,19 +100,19 @@ export interface Orphan {
  * silent keeps its shards until its lease in the store expires.
  */
 export function shardsToTake(
-  { self, assignedNodes }: Situation,
+  { self, assignedNodes }: PlacementView,
   owned: readonly OwnedShard[],
-  { living, hasEnded }: {
-    readonly living: ReadonlySet<string>;
+  { liveNodes, hasEnded }: {
+    readonly liveNodes: ReadonlySet<string>;
     readonly hasEnded: (node: string) => boolean;
   },
-): readonly Orphan[] {
-  return owned.flatMap(({ index, epoch, owner }): Orphan[] => {
+): readonly OrphanedShard[] {
+  return owned.flatMap(({ index, epoch, owner }): OrphanedShard[] => {
     // The store still lists this node as the owner after a restart or a failed release. No other node can claim the
     // shard while this one is alive, so claim it here and move it later.
     if (owner === self) return [{ index }];
     if (assignedNodes[index] !== self) return [];
-    if (owner === undefined || !living.has(owner)) return [{ index }];
+    if (owner === undefined || !liveNodes.has(owner)) return [{ index }];
     return hasEnded(owner) ? [{ index, over: epoch }] : [];
   });
 }

@@ -53,7 +53,7 @@ export class MoveWaits {
     if (!(target instanceof InMemoryShard && target.actors.isClosed)) return "waits";
     const own = this.#shardOf(sender);
     if (own === undefined) return "waits";
-    if (this.#holdsUp(own, target)) return "deadlock";
+    if (this.#blocks(own, target)) return "deadlock";
     const byShard = this.#senders.get(target) ?? new Map<LocalShard, Senders>();
     const senders = byShard.get(own) ?? new Senders();
     senders.add(sender);
@@ -62,12 +62,14 @@ export class MoveWaits {
   }
 
   /** Whether `target` is `shard`, or waits for its move, directly or through other shards. */
-  #holdsUp(shard: LocalShard, target: LocalShard): boolean {
+  #blocks(shard: LocalShard, target: LocalShard): boolean {
     // The loop also visits the shards that it adds.
-    const heldUp = new Set([shard]);
-    for (const held of heldUp) {
-      if (held === target) return true;
-      for (const [waiting, senders] of this.#senders.get(held) ?? []) if (senders.isAnyWaiting()) heldUp.add(waiting);
+    const blocked = new Set([shard]);
+    for (const blocker of blocked) {
+      if (blocker === target) return true;
+      for (const [waiting, senders] of this.#senders.get(blocker) ?? []) {
+        if (senders.isAnyWaiting()) blocked.add(waiting);
+      }
     }
     return false;
   }

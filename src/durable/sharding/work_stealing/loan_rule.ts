@@ -4,23 +4,23 @@
  */
 
 import type { ShardLoad } from "../../host/features.ts";
-import { LOAN_LOOK_MS, LOAN_WAIT } from "../limits.ts";
+import { LOAN_POLL_MS, LOAN_WAIT } from "../limits.ts";
 
 /**
  * Selects the shards to lend to a node with capacity for `room` steps. Shards with the highest total wait go first,
  * because a shard with many jobs that is left on a small worker would run them sequentially.
  */
-export function shardsToLend(loads: ReadonlyMap<number, ShardLoad>, room: number): readonly number[] {
+export function shardsToLend(loads: ReadonlyMap<number, ShardLoad>, capacity: number): readonly number[] {
   const overdue = [...loads].filter(([, load]) => isOverdue(load)).sort(([, a], [, b]) =>
     totalWaitMs(b) - totalWaitMs(a)
   );
   const lent: number[] = [];
   for (const [index, load] of overdue) {
-    if (room <= 0) break;
+    if (capacity <= 0) break;
     // Keep shards with started jobs, and those with held workflows, which each new owner would report again.
     if (isTiedToWorker(load) || load.hasHeldCode()) continue;
     lent.push(index);
-    room -= load.waitingSteps;
+    capacity -= load.waitingSteps;
   }
   return lent;
 }
@@ -47,7 +47,7 @@ function totalWaitMs({ waitingSteps, waitedMs }: ShardLoad): number {
 function isOverdue(load: ShardLoad): boolean {
   if (load.isLoading || load.waitingSteps === 0) return false;
   const dueMs = LOAN_WAIT.minMs + LOAN_WAIT.perWorkflowMs * load.workflows;
-  if (load.waitedMs >= dueMs + LOAN_LOOK_MS) return true;
+  if (load.waitedMs >= dueMs + LOAN_POLL_MS) return true;
   const hasLongBeenFull = load.fullMs >= Math.max(dueMs, LOAN_WAIT.commits * load.commitMs);
   return (load.waitedMs >= dueMs || hasLongBeenFull) && !load.hasLongHistory();
 }

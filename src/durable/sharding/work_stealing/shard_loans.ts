@@ -17,7 +17,7 @@ import { ignore } from "../../../base/waiting/ignore.ts";
 import { warnOnce } from "../../../base/log.ts";
 import { LEASE_MS } from "../../common/limits.ts";
 import type { PermitUse, ShardLoad } from "../../host/features.ts";
-import { LOAN_ARRIVAL_MS, LOAN_LOOK_MS, LOAN_OFFER_MS, LOAN_OFFERS_MAX } from "../limits.ts";
+import { LOAN_ARRIVAL_MS, LOAN_OFFER_MS, LOAN_OFFERS_MAX, LOAN_POLL_MS } from "../limits.ts";
 import { shardsToLend } from "./loan_rule.ts";
 import { loanOffer, loanRequest } from "../protocol/owns_requests.ts";
 import type { LoanMessage, Peers } from "../protocol/peers.ts";
@@ -38,7 +38,7 @@ export interface ShardLoansOptions {
   /** The nodes with which this one may exchange shards now. */
   readonly partners: () => readonly string[];
   /** Checks that the store is reachable: resolves once it has replied to a new request. */
-  readonly askStore: () => Promise<unknown>;
+  readonly probeStore: () => Promise<unknown>;
   /** Returns the workload of each open shard that is not about to move, by shard index. */
   readonly loads: () => ReadonlyMap<number, ShardLoad>;
   /** Moves a shard to `borrower`, and resolves to whether the move took place. */
@@ -53,10 +53,10 @@ export class ShardLoans {
   /** The nodes that have offered work to this node, oldest offer first. */
   readonly #lenders: Set<string> = new Set();
   /** The borrowed work that is expected. It has arrived once the total of permit requests reaches `requests`. */
-  #awaited = { until: -Infinity, requests: 0 };
+  #expectedWork = { until: -Infinity, requests: 0 };
   /** The free capacity at the previous poll. One sample would mistake the gap between two steps for idleness. */
-  #earlierRoom = 0;
-  #isAskingStore = false;
+  #previousCapacity = 0;
+  #isProbingStore = false;
   #timer: ClockTimer | undefined;
 
   constructor(options: ShardLoansOptions) {
@@ -70,9 +70,9 @@ export class ShardLoans {
     for (const [node, at] of this.#offeredAt) {
       if (!nodes.has(node) || clock.now() - at >= LOAN_OFFER_MS) this.#offeredAt.delete(node);
     }
-    permits.shareWith(nodes.size === 0 ? undefined : () => this.#lookForNewWork());
+    permits.shareWith(nodes.size === 0 ? undefined : () => this.#pollForNewWork());
     if (nodes.size === 0) this.#timer = void this.#timer?.cancel();
-    else if (permits.waiting > 0 || this.#lenders.size > 0) this.#lookSoon();
+    else if (permits.waiting > 0 || this.#lenders.size > 0) this.#schedulePoll();
   }
 
   /** Handles another node's offer of work or request for it. Resolves to the number of waiting steps lent. */
@@ -81,8 +81,8 @@ export class ShardLoans {
     if (room === undefined) this.#lenders.add(from);
     else this.#offeredAt.delete(from);
     if (!partners().includes(from)) return 0;
-    if (room === undefined) this.#lookForNewWork();
-    else this.#lookSoon();
+    if (room === undefined) this.#pollForNewWork();
+    else this.#schedulePoll();
     if (room === undefined || permits.waiting === 0) return 0;
     const all = loads();
     const moves = shardsToLend(all, room).map(async (index) =>
@@ -95,26 +95,26 @@ export class ShardLoans {
    * Polls for new work. If no attempt has begun or ended here for a whole interval, it polls immediately, because a
    * poll one interval ago would have seen the same free capacity.
    */
-  #lookForNewWork(): void {
+  #pollForNewWork(): void {
     const { clock, permits } = this.#options;
-    if (clock.now() - permits.changedAt < LOAN_LOOK_MS) return this.#lookSoon();
+    if (clock.now() - permits.changedAt < LOAN_POLL_MS) return this.#schedulePoll();
     this.#timer = void this.#timer?.cancel();
-    this.#lookSoon(0);
+    this.#schedulePoll(0);
   }
 
-  #lookSoon(ms = LOAN_LOOK_MS): void {
+  #schedulePoll(ms = LOAN_POLL_MS): void {
     if (this.#timer !== undefined) return;
-    this.#earlierRoom = this.#room;
-    this.#timer = this.#options.clock.schedule(ms, () => this.#look());
+    this.#previousCapacity = this.#capacity;
+    this.#timer = this.#options.clock.schedule(ms, () => this.#poll());
   }
 
-  #look(): void {
+  #poll(): void {
     this.#timer = undefined;
     const partners = this.#options.partners();
-    const unaware = this.#options.permits.waiting > 0 ? partners.filter((node) => !this.#offeredAt.has(node)) : [];
-    if (unaware.length > 0) this.#offer(unaware.slice(0, LOAN_OFFERS_MAX));
-    this.#borrow(Math.min(this.#earlierRoom, this.#room)).catch(ignore("The lender offers again"));
-    if (unaware.length > 0 || this.#lenders.size > 0) this.#lookSoon();
+    const withoutOffer = this.#options.permits.waiting > 0 ? partners.filter((node) => !this.#offeredAt.has(node)) : [];
+    if (withoutOffer.length > 0) this.#offer(withoutOffer.slice(0, LOAN_OFFERS_MAX));
+    this.#borrow(Math.min(this.#previousCapacity, this.#capacity)).catch(ignore("The lender offers again"));
+    if (withoutOffer.length > 0 || this.#lenders.size > 0) this.#schedulePoll();
   }
 
   #offer(nodes: readonly string[]): void {
@@ -138,9 +138,9 @@ export class ShardLoans {
   }
 
   /** How many steps this node can borrow now. Zero while borrowed work is still arriving or a shard is loading. */
-  get #room(): number {
+  get #capacity(): number {
     const { clock, permits, loads } = this.#options;
-    const { until, requests } = this.#awaited;
+    const { until, requests } = this.#expectedWork;
     if (permits.room <= 0 || clock.now() < permits.pausedUntil) return 0;
     if (clock.now() < until && permits.requests < requests) return 0;
     return loads().values().some(({ isLoading }) => isLoading) ? 0 : permits.room;
@@ -148,17 +148,17 @@ export class ShardLoans {
 
   /** Asks each lender in turn until one lends work. If one does not respond, a later poll tries the next. */
   async #borrow(room: number): Promise<void> {
-    const { kind, clock, peers, permits, partners, askStore } = this.#options;
-    const mayBorrow = () => Math.min(room, this.#room) > 0 && partners().length > 0;
-    if (this.#lenders.size === 0 || this.#isAskingStore || !mayBorrow()) return;
+    const { kind, clock, peers, permits, partners, probeStore } = this.#options;
+    const mayBorrow = () => Math.min(room, this.#capacity) > 0 && partners().length > 0;
+    if (this.#lenders.size === 0 || this.#isProbingStore || !mayBorrow()) return;
     // Probe the store first: a node that is cut off from it looks idle, and heartbeats take seconds to show that.
-    this.#isAskingStore = true;
-    await askStore().finally(() => this.#isAskingStore = false);
+    this.#isProbingStore = true;
+    await probeStore().finally(() => this.#isProbingStore = false);
     for (const node of this.#lenders) {
       if (!mayBorrow()) return;
       this.#lenders.delete(node);
       const { requests } = permits;
-      const awaited = this.#awaited = { until: clock.now() + LOAN_ARRIVAL_MS, requests: Infinity };
+      const awaited = this.#expectedWork = { until: clock.now() + LOAN_ARRIVAL_MS, requests: Infinity };
       const options = { timeout: LEASE_MS, about: { target: node, messageType: "owns" } };
       const response = await peers.ask(node, loanRequest(kind, peers.self, room), options);
       const steps = response.kind === "reply" ? response.value as number : 0;

@@ -1,7 +1,7 @@
 import { ask, type ContextOf, MessageError, MethodActor, Rejection, tell } from "@cinema/cinema";
 import { type Entities, entity } from "@cinema/cinema/durable";
 import { STUCK_MS } from "../../../../src/durable/host/stuck_waits.ts";
-import { TERM_POLL_MS } from "../../../../src/durable/sharding/limits.ts";
+import { PERIOD_POLL_MS } from "../../../../src/durable/sharding/limits.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import { FAULTS } from "../world/faults.ts";
 import { Fleet, FLEET_LAWS } from "../world/fleet.ts";
@@ -81,7 +81,7 @@ class Scene implements Workload {
 
   /** A handover polls for the next owner, and has a timer that logs a long wait. Both end with the next poll. */
   excusesLeftovers({ leftovers }: Run): boolean {
-    const timers = [TERM_POLL_MS, STUCK_MS].map((ms) => `a timer of ${ms} ms`);
+    const timers = [PERIOD_POLL_MS, STUCK_MS].map((ms) => `a timer of ${ms} ms`);
     const hasTimedOut = this.#history.logged.some(({ code }) => code === "close-gave-up");
     const isExcused = hasTimedOut && leftovers.includes(timers[0]!) && leftovers.every((left) => timers.includes(left));
     if (isExcused) this.#history.excuse("a close times out during a handover");

@@ -7,7 +7,7 @@ import { EarlierTells } from "../../../../src/durable/host/earlier_tells.ts";
 import { QUEUED_DELIVERIES_MAX } from "../../../../src/durable/host/limits.ts";
 import { Outbox } from "../../../../src/durable/host/outbox.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
-import { UNASKED_MOVES_MAX } from "../../../../src/durable/sharding/limits.ts";
+import { BACKGROUND_MOVES_MAX } from "../../../../src/durable/sharding/limits.ts";
 import { Reports } from "../../../../src/runtime/reporting/reports.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
@@ -324,7 +324,7 @@ Deno.test("background claims stay within their limit when a workflow without an 
   await sim.advance(500);
   sim.crash("a");
   await sim.advance(20_000);
-  await start({ slowKinds: UNASKED_MOVES_MAX / shards + 1 });
+  await start({ slowKinds: BACKGROUND_MOVES_MAX / shards + 1 });
   await sim.advance(3_000);
-  assertEquals(counts, { attempts: 2, claims: UNASKED_MOVES_MAX });
+  assertEquals(counts, { attempts: 2, claims: BACKGROUND_MOVES_MAX });
 });

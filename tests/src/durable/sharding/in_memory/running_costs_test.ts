@@ -111,9 +111,9 @@ test("lookups that begin during a read of the store share the next one, which wa
   const queries: PromiseWithResolvers<unknown[]>[] = [];
   const store = { owned: () => queries[queries.push(Promise.withResolvers()) - 1]!.promise };
   const reads = new OwnerReads(store as never, "list");
-  const first = reads.after(reads.begun);
+  const first = reads.after(reads.startedCount);
   await systemClock.yield();
-  const later = [reads.after(reads.begun), reads.after(reads.begun)];
+  const later = [reads.after(reads.startedCount), reads.after(reads.startedCount)];
   await systemClock.yield();
   assertEquals(queries.length, 1);
   queries[0]!.resolve([]);

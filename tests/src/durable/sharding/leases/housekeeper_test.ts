@@ -12,7 +12,7 @@ async function tidied(livingAt: (now: number) => string[], silent = ""): Promise
     for (const node of nodes.filter((node) => node !== silent)) {
       const tidy = (now: number) => Promise.resolve(void log.push(`${node} ${Math.floor(now / MINUTE)}`));
       if (!keepers.has(node)) keepers.set(node, new Housekeeper({ tidy }, node, () => {}));
-      keepers.get(node)!.heard({ now, nodes });
+      keepers.get(node)!.recordHeartbeat({ now, nodes });
     }
     await Promise.resolve();
   }
@@ -40,7 +40,7 @@ Deno.test("Housekeeping rounds do not overlap, and a failure is reported unless 
   for (
     const [hour, act] of [() => {}, () => rounds[0]!(), () => keeper.close(), () => rounds[1]!(), () => {}].entries()
   ) {
-    keeper.heard({ now: hour * HOUR, nodes: ["a"] });
+    keeper.recordHeartbeat({ now: hour * HOUR, nodes: ["a"] });
     act();
     await new Promise((resolve) => setTimeout(resolve));
   }

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { agreesToSpare, standingOf } from "../../../../../src/durable/sharding/leases/outage_grace_rules.ts";
+import { grantsGrace, leaseStatusOf } from "../../../../../src/durable/sharding/leases/outage_grace_rules.ts";
 
 Deno.test("A node without a lease gets outage grace only while all peers grant it", { permissions: "none" }, () => {
   const table = [
@@ -10,7 +10,7 @@ Deno.test("A node without a lease gets outage grace only while all peers grant i
     [false, [200, undefined], "exposed"],
   ] as const;
   for (const [hasLease, promises, standing] of table) {
-    assertEquals(standingOf({ hasLease, promises }, 100), standing, `${hasLease} ${promises}`);
+    assertEquals(leaseStatusOf({ hasLease, promises }, 100), standing, `${hasLease} ${promises}`);
   }
 });
 
@@ -22,7 +22,11 @@ Deno.test("A node grants a peer outage grace only if both have lost the store", 
     ["only the asker lacks the store", true, false, Infinity, false],
     ["the asker had lost its lease before", false, true, 0, false],
   ] as const;
-  for (const [name, isAskerRespected, isInOutage, backForMs, agrees] of table) {
-    assertEquals(agreesToSpare({ isAskerRespected, isInOutage, backForMs }), agrees, name);
+  for (const [name, honorsRequester, isInOutage, msSinceRecovery, agrees] of table) {
+    assertEquals(
+      grantsGrace({ honorsRequester, isInOutage, msSinceRecovery }),
+      agrees,
+      name,
+    );
   }
 });

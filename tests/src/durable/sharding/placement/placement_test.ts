@@ -99,11 +99,14 @@ Deno.test("a node claims the shards that are assigned to it and have no live own
     { kind: "cart", index: 16, epoch: 7, owner: "a" },
   ].map((row) => ({ ...row, version: 0 }));
   const living = new Set(["a", "b", "ended"]);
-  assertEquals(shardsToTake({ self: "a", assignedNodes }, owned, { living, hasEnded: (node) => node === "ended" }), [
-    { index: 0 },
-    { index: 1 },
-    { index: 3, over: 4 },
-    { index: 4 },
-    { index: 16 },
-  ]);
+  assertEquals(
+    shardsToTake({ self: "a", assignedNodes }, owned, { liveNodes: living, hasEnded: (node) => node === "ended" }),
+    [
+      { index: 0 },
+      { index: 1 },
+      { index: 3, over: 4 },
+      { index: 4 },
+      { index: 16 },
+    ],
+  );
 });

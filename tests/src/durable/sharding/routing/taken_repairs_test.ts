@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { AskTimeoutError } from "../../../../../mod.ts";
 import { readReceipt } from "../../../../../src/durable/host/receipts.ts";
-import { doHere } from "../../../../../src/durable/sharding/routing/shard_task.ts";
+import { runOnLocalShard } from "../../../../../src/durable/sharding/routing/shard_task.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { test } from "../../../../support/pure.ts";
 
@@ -17,7 +17,7 @@ function scriptedShard() {
     },
   };
   const run = (request: object, options = {}) =>
-    doHere(shard as never, { type: "operate", stream: "job/1", ...request } as never, options, clock);
+    runOnLocalShard(shard as never, { type: "operate", stream: "job/1", ...request } as never, options, clock);
   return {
     ...{ clock, begun, run },
     names: () => begun.map(({ name }) => name),

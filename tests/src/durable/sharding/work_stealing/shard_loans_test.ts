@@ -411,7 +411,7 @@ Deno.test("looping jobs do not starve a new job of a step permit", async () => {
 });
 
 /** Only the loans of so many nodes, whose steps all wait at first. Shards never arrive. */
-function fleet(size: number, askStore = () => Promise.resolve()) {
+function fleet(size: number, probeStore = () => Promise.resolve()) {
   const clock = new ManualClock();
   const sent: string[] = [];
   const silent = new Set<string>();
@@ -430,7 +430,7 @@ function fleet(size: number, askStore = () => Promise.resolve()) {
       const peers = { self, ask, trySend: (to: string, offer: never) => (ask(to, offer), "sent") } as unknown as Peers;
       const loans = new ShardLoans({
         shards: 64,
-        ...{ kind: "job", clock, peers, permits, askStore },
+        ...{ kind: "job", clock, peers, permits, probeStore },
         partners: () => names.filter((name) => name !== self),
         loads: () => new Map([[0, load]]),
         lend: () => Promise.resolve(true),

@@ -24,7 +24,7 @@
  */
 
 /** Identifies a term to other nodes. */
-export interface TermRef {
+export interface PeriodRef {
   readonly node: string;
   readonly id: string;
   /** The index of the shard. */
@@ -32,45 +32,45 @@ export interface TermRef {
 }
 
 /** A later term that asks for the states of a closed one. */
-export interface Successor extends TermRef {
+export interface Successor extends PeriodRef {
   /** With a store, the epoch of the last claim before its own under which the shard may have run. */
   readonly previousEpoch?: number | undefined;
 }
 
 /** Asks for a page of a closed term's list. `after` counts the entries that have arrived, and acknowledges them. */
-export interface PageQuestion {
+export interface PageRequest {
   readonly id: string;
   readonly after: number;
   /** Set if the asker has the option `handover`. */
   readonly from?: Successor | undefined;
 }
 
-export type TermQuestion =
+export type PeriodRequest =
   /** Which shards does the receiver hold, and which of its terms still drain? */
   | { readonly about: "holdings" }
   /** Which keys had an actor or a state when a term closed? */
-  | { readonly about: "keys" } & PageQuestion
+  | { readonly about: "keys" } & PageRequest
   /** Which of those keys have no actor any more? The answer waits a moment for the first. */
-  | { readonly about: "ends" } & PageQuestion
+  | { readonly about: "ends" } & PageRequest
   /** Does the receiver collect the states of the asker's closed term, or will it? */
-  | { readonly about: "states"; readonly term: TermRef; readonly hasHeir: boolean };
+  | { readonly about: "states"; readonly term: PeriodRef; readonly hasHeir: boolean };
 
 /** The answer to each question. */
-export interface TermAnswers {
-  readonly holdings: Holdings;
+export interface PeriodResponses {
+  readonly holdings: OwnedShards;
   readonly keys: { readonly entityIds: readonly string[]; readonly total: number; readonly isHeir: boolean };
   readonly ends: readonly EndedKey[];
   readonly states: boolean;
 }
 
 /** What a node has of a kind. */
-export interface Holdings {
+export interface OwnedShards {
   /**
    * The indexes of the shards that the node holds: it has them open or, without a store, assigns them to itself. They
    * are not claims in a store, but the name is part of the wire format.
    */
   readonly claimed: readonly number[];
-  readonly closed: readonly TermRef[];
+  readonly closed: readonly PeriodRef[];
   /** The node's latest claims in the store that it has released without opening their shards. */
   readonly unused: readonly { readonly index: number; readonly epoch: number }[];
   /** Whether the node still offers the kind. A host that is closing answers too. */

@@ -11,19 +11,19 @@ import { waitAtMost } from "../../../base/waiting/delay.ts";
 import type { CarriedStates } from "../../host/carried_states.ts";
 import type { HomeContext } from "../../host/entities_home.ts";
 import type { KeyLocks } from "../../host/key_locks.ts";
-import { TERM_POLL_MS } from "../limits.ts";
-import type { EndedKey, PageQuestion, Successor, TermAnswers } from "../protocol/term_questions.ts";
+import { PERIOD_POLL_MS } from "../limits.ts";
+import type { EndedKey, PageRequest, PeriodResponses, Successor } from "../protocol/period_requests.ts";
 
 /** The characters of keys and states after which a page is full. It is small, because all shards may move at once. */
 const PAGE_LENGTH = 16_384;
 
 /** How often a large state is sent. One that exceeds `frameBytesMax` would otherwise hold its shard up forever. */
-const SENDS_MAX = 5;
+const LARGE_STATE_SENDS_MAX = 5;
 
 /** Whether a later term can still get the states. They are `"outdated"` if their keys may have run without them. */
-type Offer = "open" | "done" | "outdated";
+type StateOffer = "open" | "done" | "outdated";
 
-export interface ClosedTermOptions {
+export interface ClosedPeriodOptions {
   readonly context: HomeContext;
   readonly locks: KeyLocks;
   readonly states: CarriedStates | undefined;
@@ -32,20 +32,20 @@ export interface ClosedTermOptions {
 }
 
 /** The keys and states that a term leaves behind. */
-export class ClosedTerm {
-  readonly #options: ClosedTermOptions;
+export class ClosedPeriod {
+  readonly #options: ClosedPeriodOptions;
   readonly #keys: readonly string[];
   readonly #ended: string[];
   readonly #drained: PromiseWithResolvers<void> = Promise.withResolvers();
   readonly #offerEnded: PromiseWithResolvers<void> = Promise.withResolvers();
   #nextEnd: PromiseWithResolvers<void> | undefined;
-  #offer: Offer = "open";
-  #heir: Successor | undefined;
+  #offer: StateOffer = "open";
+  #successor: Successor | undefined;
   /** How many entries of `#ended` the heir has acknowledged, and how often it was sent a large state since. */
   #acknowledged = 0;
-  #sends = 0;
+  #largeStateSends = 0;
 
-  constructor(options: ClosedTermOptions) {
+  constructor(options: ClosedPeriodOptions) {
     const { locks, states } = options;
     this.#options = options;
     this.#ended = states?.ids().filter((entityId) => locks.holderOf(entityId) === undefined) ?? [];
@@ -62,16 +62,16 @@ export class ClosedTerm {
     return this.#drained.promise;
   }
 
-  get heir(): Successor | undefined {
-    return this.#heir;
+  get successor(): Successor | undefined {
+    return this.#successor;
   }
 
   /** Whether an heir has yet to acknowledge the end of a key. */
-  get awaitsReceipt(): boolean {
-    return this.#heir !== undefined && this.#acknowledged < this.#keys.length;
+  get awaitsAcknowledgement(): boolean {
+    return this.#successor !== undefined && this.#acknowledged < this.#keys.length;
   }
 
-  get offer(): Offer {
+  get offer(): StateOffer {
     return this.#offer;
   }
 
@@ -79,44 +79,44 @@ export class ClosedTerm {
     return this.#offerEnded.promise;
   }
 
-  endOffer(result: Exclude<Offer, "open">): void {
+  endOffer(result: Exclude<StateOffer, "open">): void {
     if (this.#offer === "open") this.#offer = result;
     this.#offerEnded.resolve();
   }
 
   /** Answers the question `"keys"`, which each later term asks first. */
-  keys({ after, from }: PageQuestion): TermAnswers["keys"] {
-    if (this.#heir === undefined && this.#offer === "open") {
+  keys({ after, from }: PageRequest): PeriodResponses["keys"] {
+    if (this.#successor === undefined && this.#offer === "open") {
       // The keys may run in a term that takes no states, or may have run under a claim in between.
       if (from === undefined || from.previousEpoch !== this.#options.epoch) this.endOffer("outdated");
-      else this.#heir = from;
+      else this.#successor = from;
     }
-    return { entityIds: pageOf(this.#keys, after), total: this.#keys.length, isHeir: this.#isHeir(from) };
+    return { entityIds: pageOf(this.#keys, after), total: this.#keys.length, isHeir: this.#isSuccessor(from) };
   }
 
   /** Answers the question `"ends"`. A state stays here until it is acknowledged, because the reply may be lost. */
-  async ends({ after, from }: PageQuestion): Promise<EndedKey[]> {
+  async ends({ after, from }: PageRequest): Promise<EndedKey[]> {
     const { clock, deadline } = this.#options.context;
-    const states = this.#isHeir(from) ? this.#options.states : undefined;
+    const states = this.#isSuccessor(from) ? this.#options.states : undefined;
     if (states !== undefined) this.#acknowledge(after, states);
     if (after === this.#ended.length && after < this.#keys.length) {
-      await waitAtMost(clock, TERM_POLL_MS, (this.#nextEnd ??= Promise.withResolvers()).promise);
+      await waitAtMost(clock, PERIOD_POLL_MS, (this.#nextEnd ??= Promise.withResolvers()).promise);
     }
     const page = pageOf(this.#ended, after, states);
     if (page.length > 0) deadline.progressed();
     const isLarge = page.length === 1 && (states?.textOf(page[0]!)?.length ?? 0) > PAGE_LENGTH;
-    if (isLarge && ++this.#sends > SENDS_MAX) {
+    if (isLarge && ++this.#largeStateSends > LARGE_STATE_SENDS_MAX) {
       states!.drop(page[0]!, "it did not arrive. It may be larger than frameBytesMax");
     }
     return page.map((entityId) => ({ entityId, state: states?.textOf(entityId) }));
   }
 
-  #isHeir(term: Successor | undefined): boolean {
-    return term !== undefined && term.id === this.#heir?.id;
+  #isSuccessor(period: Successor | undefined): boolean {
+    return period !== undefined && period.id === this.#successor?.id;
   }
 
   #acknowledge(count: number, states: CarriedStates): void {
-    if (count > this.#acknowledged) this.#sends = 0;
+    if (count > this.#acknowledged) this.#largeStateSends = 0;
     while (this.#acknowledged < count) states.delete(this.#ended[this.#acknowledged++]!);
     if (count === this.#keys.length) this.endOffer("done");
   }

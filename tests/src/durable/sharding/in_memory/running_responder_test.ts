@@ -1,24 +1,24 @@
 import { assertEquals } from "@std/assert";
 import { InMemoryKind } from "../../../../../src/durable/host/in_memory_kind.ts";
-import { RunningAnswers } from "../../../../../src/durable/sharding/in_memory/running_answers.ts";
+import { RunningKeysResponder } from "../../../../../src/durable/sharding/in_memory/running_responder.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { test } from "../../../../support/pure.ts";
 
 test("a host repeats no keys if other hosts have answered some pages for its shards", async () => {
   const keys = Array.from({ length: 100 }, (_, n) => `${100 + n}`);
   const shard = { actors: { heldIds: () => keys.map((key) => `list/${key}`) } };
-  const answers = new RunningAnswers({
+  const answers = new RunningKeysResponder({
     clock: new ManualClock(),
     peers: {} as never,
     hasStore: false,
     shards: 256,
     hosted: new Map([["list", new InMemoryKind("list", () => ({}) as never, {})]]),
     kind: () => ({ own: { has: () => true, get: () => shard } }) as never,
-    claimObstacle: () => undefined,
+    claimBlockingReason: () => undefined,
   });
   const firstKeyAfter = async (after?: string) => {
     const wanted = { listing: "one", prefix: "", after, limit: 1_000 };
-    return (await answers.answer({ kind: "list", shards: [0], wanted })).keys[0];
+    return (await answers.respond({ kind: "list", shards: [0], wanted })).keys[0];
   };
   assertEquals(await firstKeyAfter(), "100");
   assertEquals(await firstKeyAfter("105"), "106");
@@ -27,17 +27,17 @@ test("a host repeats no keys if other hosts have answered some pages for its sha
 });
 
 /** The host "one", to which shard 0 is assigned, and shard 1 is not. Both are open if `keys` is given. */
-function hostWith({ keys, exclusive = false }: { keys?: string[]; exclusive?: boolean }): RunningAnswers {
+function hostWith({ keys, exclusive = false }: { keys?: string[]; exclusive?: boolean }): RunningKeysResponder {
   const shard = keys && { actors: { heldIds: () => keys.map((key) => `list/${key}`) } };
   const own = { has: () => shard !== undefined, get: () => shard };
-  return new RunningAnswers({
+  return new RunningKeysResponder({
     clock: new ManualClock(),
     peers: { self: "one" } as never,
     hasStore: false,
     shards: 256,
     hosted: new Map([["list", new InMemoryKind("list", () => ({}) as never, { exclusive })]]),
     kind: () => ({ own, assignedNodes: ["one", "two"] }) as never,
-    claimObstacle: () => undefined,
+    claimBlockingReason: () => undefined,
   });
 }
 
@@ -45,13 +45,13 @@ const EVERY_KEY = { listing: "one", prefix: "", after: undefined, limit: 1_000 }
 
 test("a host vouches for an unopened shard only if it is assigned there, and cannot inherit keys", async () => {
   const vouchedFor = async (exclusive: boolean) =>
-    (await hostWith({ exclusive }).answer({ kind: "list", shards: [0, 1], wanted: EVERY_KEY })).shards;
+    (await hostWith({ exclusive }).respond({ kind: "list", shards: [0, 1], wanted: EVERY_KEY })).shards;
   assertEquals({ plain: await vouchedFor(false), exclusive: await vouchedFor(true) }, { plain: [0], exclusive: [] });
 });
 
 test("a host's answer has only its shards' share of a page", async () => {
   const answers = hostWith({ keys: Array.from({ length: 100 }, (_, n) => `${100 + n}`) });
-  const { keys, isCut } = await answers.answer({ kind: "list", shards: [0], wanted: EVERY_KEY });
+  const { keys, isCut } = await answers.respond({ kind: "list", shards: [0], wanted: EVERY_KEY });
   answers.close();
   assertEquals({ count: keys.length, isCut }, { count: 16, isCut: true });
 });

@@ -6,7 +6,7 @@
  * ```
  *
  * While it opens, a term learns which keys the earlier terms still have. It locks each of them until that term reports
- * the key's end. From its own drain on, it is _closed_, and `closed_term.ts` answers the later terms.
+ * the key's end. From its own drain on, it is _closed_, and `closed_period.ts` answers the later terms.
  * @module
  */
 
@@ -16,21 +16,21 @@ import { ExclusiveActors } from "../../host/exclusive_actors.ts";
 import type { InMemoryKind } from "../../host/in_memory_kind.ts";
 import { logWhileStuck } from "../../host/stuck_waits.ts";
 import { newClaimId } from "../../store/store.ts";
-import { TERM_POLL_MS } from "../limits.ts";
+import { PERIOD_POLL_MS } from "../limits.ts";
 import type { ExclusiveOptions } from "./exclusive_options.ts";
-import type { Successor, TermRef } from "../protocol/term_questions.ts";
-import { ClosedTerm } from "./closed_term.ts";
-import type { TermPeers } from "./term_peers.ts";
+import type { PeriodRef, Successor } from "../protocol/period_requests.ts";
+import { ClosedPeriod } from "./closed_period.ts";
+import type { PeriodPeers } from "./period_peers.ts";
 
 /** When the default stop timeout begins. A handler may await capacity at a key whose previous actor has a backlog. */
 const DRAIN_GRACE_MS = 25_000;
 
-/** How often states are offered in vain, `TERM_POLL_MS` apart, so that gossip can bring news of a host. */
-const REFUSALS_MAX = 6;
+/** How often states are offered in vain, `PERIOD_POLL_MS` apart, so that gossip can bring news of a host. */
+const DECLINED_OFFERS_MAX = 6;
 
-export interface TermOptions extends ExclusiveOptions {
+export interface OwnershipPeriodOptions extends ExclusiveOptions {
   readonly hosting: InMemoryKind;
-  readonly members: TermPeers;
+  readonly members: PeriodPeers;
   readonly index: number;
   /** With a store, the epoch of the term's claim. */
   readonly epoch: number | undefined;
@@ -38,7 +38,7 @@ export interface TermOptions extends ExclusiveOptions {
   /** Whether the term opens with neither a store nor another host, as on a node that has started alone. */
   readonly isAlone: boolean;
   /** Called when nothing of the term is left. */
-  readonly gone: () => void;
+  readonly onEnded: () => void;
 }
 
 /** The keys of an earlier term that have not ended yet, and whether this term gets their states. */
@@ -48,60 +48,62 @@ interface EarlierKeys {
 }
 
 /** Takes a shard's keys and states over from the earlier terms, and later passes them on. */
-export class Term {
-  readonly ref: TermRef;
+export class OwnershipPeriod {
+  readonly ref: PeriodRef;
   readonly actors: ExclusiveActors;
   /** The ids of the earlier terms that this one is still asking. */
-  readonly followed: Set<string> = new Set();
-  readonly #options: TermOptions;
+  readonly awaitedPeriods: Set<string> = new Set();
+  readonly #options: OwnershipPeriodOptions;
   /** Both are undefined without the option `handover`. */
   readonly #states: CarriedStates | undefined;
-  readonly #successor: Successor | undefined;
-  #closed: ClosedTerm | undefined;
+  readonly #asSuccessor: Successor | undefined;
+  #closed: ClosedPeriod | undefined;
 
-  constructor(options: TermOptions) {
+  constructor(options: OwnershipPeriodOptions) {
     const { context, peers, hosting, index, previousEpoch } = options;
     this.ref = { node: peers.self, id: newClaimId(), index };
     this.#options = options;
     this.#states = hosting.handover && new CarriedStates(hosting, context);
-    this.#successor = hosting.handover && { ...this.ref, previousEpoch };
+    this.#asSuccessor = hosting.handover && { ...this.ref, previousEpoch };
     this.actors = new ExclusiveActors(hosting, context, this.#states);
   }
 
   /** Defined once the term has begun to drain. */
-  get closed(): ClosedTerm | undefined {
+  get closed(): ClosedPeriod | undefined {
     return this.#closed;
   }
 
   /** Whether the term has opened alone, and no key has run in it yet. */
-  get isBlank(): boolean {
+  get isUnused(): boolean {
     return this.#options.isAlone && this.#closed === undefined && !this.actors.hasStartedAny;
   }
 
   /** Resolves when all keys of the `earlier` terms are locked, so that the shard may accept messages. */
-  async open(earlier: readonly TermRef[]): Promise<void> {
-    for (const { id } of earlier) this.followed.add(id);
+  async open(earlier: readonly PeriodRef[]): Promise<void> {
+    for (const { id } of earlier) this.awaitedPeriods.add(id);
     // All shards of all kinds may open at once.
     await this.#options.context.eventLoop.slices.moves.wait(this.#options.hosting.name);
-    const keys = await Promise.all(earlier.map((term) => this.#keysOf(term)));
-    earlier.forEach((term, at) => this.#follow(term, keys[at]!).finally(() => this.followed.delete(term.id)));
+    const keys = await Promise.all(earlier.map((period) => this.#keysOf(period)));
+    earlier.forEach((period, at) =>
+      this.#lockUntilEnded(period, keys[at]!).finally(() => this.awaitedPeriods.delete(period.id))
+    );
   }
 
   /** Drains the actors, and resolves when nothing of the term is left. */
   async end(): Promise<void> {
-    const { context, stored, hosting, epoch, gone } = this.#options;
-    const closed = new ClosedTerm({ context, locks: this.actors.locks, states: this.#states, epoch });
+    const { context, stored, hosting, epoch, onEnded } = this.#options;
+    const closed = new ClosedPeriod({ context, locks: this.actors.locks, states: this.#states, epoch });
     this.#closed = closed;
     // Once the lease has expired, the other nodes may start the next actors.
-    const hurries = hosting.hasStopTimeout || stored?.heartbeat.isLeaseExpiring;
-    await this.actors.close(context, hurries ? 0 : Math.min(DRAIN_GRACE_MS, context.deadline.leftMs ?? Infinity));
+    const skipsGrace = hosting.hasStopTimeout || stored?.heartbeat.isLeaseExpiring;
+    await this.actors.close(context, skipsGrace ? 0 : Math.min(DRAIN_GRACE_MS, context.deadline.leftMs ?? Infinity));
     await closed.drained;
     // An heir takes a term that is gone before its receipt for a loss, so even a term without states waits for that.
     const states = this.#states;
-    if (states !== undefined && (states.ids().length > 0 || closed.awaitsReceipt)) {
+    if (states !== undefined && (states.ids().length > 0 || closed.awaitsAcknowledgement)) {
       await this.#offerStates(closed, states);
     }
-    gone();
+    onEnded();
   }
 
   /**
@@ -113,10 +115,10 @@ export class Term {
     const { peers, stored, hosting, members } = this.#options;
     if (stored === undefined || this.actors.locks.ids().length === 0) return;
     const { drained } = this.#closed!;
-    const survey = await Promise.race([drained, members.survey()]);
+    const poll = await Promise.race([drained, members.pollOwnership()]);
     const others = [...peers.hosts(hosting.name).keys()].filter((node) => node !== peers.self);
-    const isSafe = survey?.kind === "complete" && others.length > 0 && others.every((node) => survey.hosts.has(node)) &&
-      stored.heartbeat.living.isSubsetOf(new Set([peers.self, ...members.living]));
+    const isSafe = poll?.kind === "complete" && others.length > 0 && others.every((node) => poll.hosts.has(node)) &&
+      stored.heartbeat.liveNodes.isSubsetOf(new Set([peers.self, ...members.liveMembers]));
     if (!isSafe) await drained;
   }
 
@@ -126,27 +128,27 @@ export class Term {
     this.actors.abandon();
   }
 
-  async #keysOf({ node, id }: TermRef): Promise<EarlierKeys> {
+  async #keysOf({ node, id }: PeriodRef): Promise<EarlierKeys> {
     const locked = new Set<string>();
-    let isHeir = false;
+    let isSuccessor = false;
     for (;;) {
-      const question = { about: "keys", id, after: locked.size, from: this.#successor } as const;
-      const page = await this.#options.members.insist(node, question);
-      if (page === undefined) return { locked, isHeir };
-      isHeir = page.isHeir;
+      const request = { about: "keys", id, after: locked.size, from: this.#asSuccessor } as const;
+      const page = await this.#options.members.askUntilReplied(node, request);
+      if (page === undefined) return { locked, isHeir: isSuccessor };
+      isSuccessor = page.isHeir;
       for (const entityId of page.entityIds) locked.add(entityId);
-      if (locked.size === page.total) return { locked, isHeir };
+      if (locked.size === page.total) return { locked, isHeir: isSuccessor };
     }
   }
 
   /** Locks the keys of an earlier term, each until its actor there has ended. */
-  async #follow({ node, id }: TermRef, { locked, isHeir }: EarlierKeys): Promise<void> {
+  async #lockUntilEnded({ node, id }: PeriodRef, { locked, isHeir: isSuccessor }: EarlierKeys): Promise<void> {
     const { context, members } = this.#options;
     const { locks } = this.actors;
     const holder = { node };
     const total = locked.size;
     const askForEnds = () =>
-      members.insist(node, { about: "ends", id, after: total - locked.size, from: this.#successor });
+      members.askUntilReplied(node, { about: "ends", id, after: total - locked.size, from: this.#asSuccessor });
     for (const entityId of locked) locks.request(entityId, holder);
     while (locked.size > 0) {
       const page = await askForEnds();
@@ -161,7 +163,7 @@ export class Term {
       }
     }
     for (const entityId of locked) {
-      if (isHeir) this.#states?.logLoss(entityId, `the node ${node} left, went down or gave up during the move`);
+      if (isSuccessor) this.#states?.logLoss(entityId, `the node ${node} left, went down or gave up during the move`);
       locks.release(entityId, holder);
     }
     // This last question is the receipt, for which a closing node waits.
@@ -169,41 +171,43 @@ export class Term {
   }
 
   /** Waits until the heir has all states, or no node wants them. */
-  async #offerStates(closed: ClosedTerm, states: CarriedStates): Promise<void> {
+  async #offerStates(closed: ClosedPeriod, states: CarriedStates): Promise<void> {
     const { context, kinds, hosting, members, index, stored } = this.#options;
-    const nextOwner = () => closed.heir?.node ?? kinds.get(hosting.name)!.assignedNodes[index];
+    const nextOwner = () => closed.successor?.node ?? kinds.get(hosting.name)!.assignedNodes[index];
     const logTimer = logWhileStuck(context, hosting.name, () => {
       const node = nextOwner();
       return `${node === undefined ? "a host" : `the node ${node}`} to take their states`;
     });
-    let refusals = 0;
+    let declinedOffers = 0;
     /** The next owner, if it has refused the states because the shard is open there already. */
     let rival: string | undefined;
-    while (refusals < REFUSALS_MAX && closed.offer === "open" && !members.isClosed) {
+    while (declinedOffers < DECLINED_OFFERS_MAX && closed.offer === "open" && !members.isClosed) {
       const node = nextOwner();
       // The survey is not awaited, so that a silent member does not prolong the offer.
       if (node === undefined) this.#endOfferIfLastHost(closed);
-      const question = { about: "states", term: this.ref, hasHeir: closed.heir !== undefined } as const;
+      const request = { about: "states", term: this.ref, hasHeir: closed.successor !== undefined } as const;
       // A yes is no progress of `close()`, because that node may never be able to open the shard.
-      const isWanted = node !== undefined && await Promise.race([closed.offerEnded, members.insist(node, question)]);
-      refusals = isWanted ? 0 : refusals + 1;
+      const isWanted = node !== undefined &&
+        await Promise.race([closed.offerEnded, members.askUntilReplied(node, request)]);
+      declinedOffers = isWanted ? 0 : declinedOffers + 1;
       rival = isWanted === false ? node : undefined;
-      await waitAtMost(context.clock, TERM_POLL_MS, closed.offerEnded);
+      await waitAtMost(context.clock, PERIOD_POLL_MS, closed.offerEnded);
     }
     logTimer.cancel();
     if (closed.offer === "done") return;
     if (closed.offer === "outdated") states.close("its shard has run without it, or on a host without handover");
-    else if (closed.heir !== undefined) states.close(`the node ${closed.heir.node} has not confirmed its receipt`);
-    else if (rival !== undefined) {
+    else if (closed.successor !== undefined) {
+      states.close(`the node ${closed.successor.node} has not confirmed its receipt`);
+    } else if (rival !== undefined) {
       const causes = stored ? "a long pause or a partition" : "a long pause, a partition or a restart of the only seed";
       states.close(`its shard has run without it on the node ${rival}, as after ${causes}`);
     } else states.close("no node with the option handover has taken it, or its shard has run without it");
   }
 
   /** Asks the members whether all hosts are closing, because gossip may not have brought news of a new one yet. */
-  async #endOfferIfLastHost(closed: ClosedTerm): Promise<void> {
-    const survey = await this.#options.members.survey();
-    const isLast = survey.kind === "complete" && !survey.hosts.values().some(({ isOffered }) => isOffered);
-    if (isLast && closed.heir === undefined) closed.endOffer("done");
+  async #endOfferIfLastHost(closed: ClosedPeriod): Promise<void> {
+    const poll = await this.#options.members.pollOwnership();
+    const isLast = poll.kind === "complete" && !poll.hosts.values().some(({ isOffered }) => isOffered);
+    if (isLast && closed.successor === undefined) closed.endOffer("done");
   }
 }
