@@ -1,5 +1,5 @@
 /**
- * Passes each request of another node to the part of sharding that answers it.
+ * Passes each request of another node to the part of sharding that handles it.
  * @module
  */
 
@@ -25,7 +25,7 @@ export interface IncomingRequestsOptions extends Pick<BalancerOptions, "peers" |
   readonly reports: Reports;
 }
 
-/** Answers the requests that other nodes send about shards and their actors. */
+/** Handles the requests that other nodes send about shards and their actors. */
 export class IncomingRequests {
   readonly #options: IncomingRequestsOptions;
 
@@ -45,7 +45,7 @@ export class IncomingRequests {
       return { kind: "reply" };
     }
     const response = await kind.receiver.receive(shardOf(keyOf(request.stream), shards), request, call);
-    // A cancelled request gets no answer, so its sender cannot learn that its tell was sent back.
+    // A cancelled request gets no response, so its sender cannot learn that its tell was sent back.
     if (response.kind === "moved" && request.type === "deliver" && request.isTell && call.signal.aborted) {
       logLostTell(reports, taskOf(request.stream, request.message, "tell"), "aborted", call.signal.reason);
     }

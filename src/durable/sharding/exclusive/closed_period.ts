@@ -1,9 +1,9 @@
 /**
- * Answers the later terms of a shard about a term that has begun to drain.
+ * Tells a shard's later ownership periods about a period that has begun to drain.
  *
- * A closed term starts no actor, so the list of its keys is fixed, and the list of those that have ended only grows.
- * The later terms read both in pages. The first of them is the _heir_, which alone gets the states: by the time that
- * another one asks, the keys may have run on.
+ * A closed period starts no actor, so the list of its keys is fixed, and the list of the keys that have ended only
+ * grows. The later periods read both lists in pages. The first period to ask is the _successor_, which alone gets the
+ * states: by the time that another period asks, the keys may have run again, and changed their states.
  * @module
  */
 
@@ -14,24 +14,26 @@ import type { KeyLocks } from "../../host/key_locks.ts";
 import { PERIOD_POLL_MS } from "../limits.ts";
 import type { EndedKey, PageRequest, PeriodResponses, Successor } from "../protocol/period_requests.ts";
 
-/** The characters of keys and states after which a page is full. It is small, because all shards may move at once. */
+/** The size at which a page is full, in characters of keys and states. It is small, as all shards may move at once. */
 const PAGE_LENGTH = 16_384;
 
-/** How often a large state is sent. One that exceeds `frameBytesMax` would otherwise hold its shard up forever. */
+/** How many times a large state is sent. A state above `frameBytesMax` would otherwise block its shard forever. */
 const LARGE_STATE_SENDS_MAX = 5;
 
-/** Whether a later term can still get the states. They are `"outdated"` if their keys may have run without them. */
+/**
+ * Whether a later period can still get the states. The states are `"outdated"` if their keys may have run without them.
+ */
 type StateOffer = "open" | "done" | "outdated";
 
 export interface ClosedPeriodOptions {
   readonly context: HomeContext;
   readonly locks: KeyLocks;
   readonly states: CarriedStates | undefined;
-  /** With a store, the epoch of the term's claim. */
+  /** With a store, the epoch of the period's claim. */
   readonly epoch: number | undefined;
 }
 
-/** The keys and states that a term leaves behind. */
+/** The keys and states that remain of an ownership period once it has begun to drain. */
 export class ClosedPeriod {
   readonly #options: ClosedPeriodOptions;
   readonly #keys: readonly string[];
@@ -41,7 +43,7 @@ export class ClosedPeriod {
   #nextEnd: PromiseWithResolvers<void> | undefined;
   #offer: StateOffer = "open";
   #successor: Successor | undefined;
-  /** How many entries of `#ended` the heir has acknowledged, and how often it was sent a large state since. */
+  /** How many entries of `#ended` the successor has acknowledged, and how often it was sent a large state since. */
   #acknowledged = 0;
   #largeStateSends = 0;
 
@@ -57,7 +59,7 @@ export class ClosedPeriod {
     this.#notify();
   }
 
-  /** Resolves when no key has an actor any more, in this term or in an earlier one. */
+  /** Resolves when no key has an actor any more, in this period or in an earlier one. */
   get drained(): Promise<void> {
     return this.#drained.promise;
   }
@@ -66,7 +68,7 @@ export class ClosedPeriod {
     return this.#successor;
   }
 
-  /** Whether an heir has yet to acknowledge the end of a key. */
+  /** Whether a successor has yet to acknowledge the end of a key. */
   get awaitsAcknowledgement(): boolean {
     return this.#successor !== undefined && this.#acknowledged < this.#keys.length;
   }
@@ -84,17 +86,17 @@ export class ClosedPeriod {
     this.#offerEnded.resolve();
   }
 
-  /** Answers the question `"keys"`, which each later term asks first. */
+  /** Responds to the request `"keys"`, which each later period sends first. */
   keys({ after, from }: PageRequest): PeriodResponses["keys"] {
     if (this.#successor === undefined && this.#offer === "open") {
-      // The keys may run in a term that takes no states, or may have run under a claim in between.
+      // The states are outdated if the next period takes none, or if the keys may have run under a claim in between.
       if (from === undefined || from.previousEpoch !== this.#options.epoch) this.endOffer("outdated");
       else this.#successor = from;
     }
     return { entityIds: pageOf(this.#keys, after), total: this.#keys.length, isHeir: this.#isSuccessor(from) };
   }
 
-  /** Answers the question `"ends"`. A state stays here until it is acknowledged, because the reply may be lost. */
+  /** Responds to the request `"ends"`. A state stays here until it is acknowledged, because the reply may be lost. */
   async ends({ after, from }: PageRequest): Promise<EndedKey[]> {
     const { clock, deadline } = this.#options.context;
     const states = this.#isSuccessor(from) ? this.#options.states : undefined;
@@ -128,7 +130,7 @@ export class ClosedPeriod {
   }
 }
 
-/** Returns the entity ids from `start` on that fit a page with their states. A larger one gets a page of its own. */
+/** Returns the entity ids from `start` on that fit a page with their states. An oversized state gets its own page. */
 function pageOf(entityIds: readonly string[], start: number, states?: CarriedStates): string[] {
   const page: string[] = [];
   let length = 0;

@@ -1,12 +1,13 @@
 /**
- * One node's time with one shard of an exclusive kind.
+ * An _ownership period_: the time for which one node has one shard of an exclusive kind.
  *
  * ```text
  * opening ──► open ──► draining ──► offering its states ──► gone
  * ```
  *
- * While it opens, a term learns which keys the earlier terms still have. It locks each of them until that term reports
- * the key's end. From its own drain on, it is _closed_, and `closed_period.ts` answers the later terms.
+ * While it opens, a period learns which keys the earlier periods still have. It locks each key until the earlier period
+ * reports that the key's actor has ended. Once its own drain starts, the period is _closed_, and `closed_period.ts`
+ * responds to the later periods.
  * @module
  */
 
@@ -22,39 +23,48 @@ import type { PeriodRef, Successor } from "../protocol/period_requests.ts";
 import { ClosedPeriod } from "./closed_period.ts";
 import type { PeriodPeers } from "./period_peers.ts";
 
-/** When the default stop timeout begins. A handler may await capacity at a key whose previous actor has a backlog. */
+/**
+ * How long a drain lasts before the default stop timeout starts. A handler may be waiting for mailbox capacity at a key
+ * whose previous actor still has a backlog.
+ */
 const DRAIN_GRACE_MS = 25_000;
 
-/** How often states are offered in vain, `PERIOD_POLL_MS` apart, so that gossip can bring news of a host. */
+/**
+ * How many declined offers of the states end the wait. They are `PERIOD_POLL_MS` apart, so that gossip has time to
+ * announce a new host.
+ */
 const DECLINED_OFFERS_MAX = 6;
 
 export interface OwnershipPeriodOptions extends ExclusiveOptions {
   readonly hosting: InMemoryKind;
   readonly members: PeriodPeers;
   readonly index: number;
-  /** With a store, the epoch of the term's claim. */
+  /** With a store, the epoch of the period's claim. */
   readonly epoch: number | undefined;
   readonly previousEpoch: Successor["previousEpoch"];
-  /** Whether the term opens with neither a store nor another host, as on a node that has started alone. */
+  /** Whether the period opens with neither a store nor another host, as on a node that has started alone. */
   readonly isAlone: boolean;
-  /** Called when nothing of the term is left. */
+  /** Called when the period has no actors or states left. */
   readonly onEnded: () => void;
 }
 
-/** The keys of an earlier term that have not ended yet, and whether this term gets their states. */
+/**
+ * The keys of an earlier period that have not ended yet, and whether this period is the successor, which gets their
+ * states.
+ */
 interface EarlierKeys {
   readonly locked: Set<string>;
   readonly isHeir: boolean;
 }
 
-/** Takes a shard's keys and states over from the earlier terms, and later passes them on. */
+/** One ownership period. It takes over a shard's keys and states from the earlier periods, and later passes them on. */
 export class OwnershipPeriod {
   readonly ref: PeriodRef;
   readonly actors: ExclusiveActors;
-  /** The ids of the earlier terms that this one is still asking. */
+  /** The ids of the earlier periods whose keys this period is still waiting for. */
   readonly awaitedPeriods: Set<string> = new Set();
   readonly #options: OwnershipPeriodOptions;
-  /** Both are undefined without the option `handover`. */
+  /** `#states` and `#asSuccessor` are undefined without the option `handover`. */
   readonly #states: CarriedStates | undefined;
   readonly #asSuccessor: Successor | undefined;
   #closed: ClosedPeriod | undefined;
@@ -68,20 +78,20 @@ export class OwnershipPeriod {
     this.actors = new ExclusiveActors(hosting, context, this.#states);
   }
 
-  /** Defined once the term has begun to drain. */
+  /** Defined once the period has begun to drain. */
   get closed(): ClosedPeriod | undefined {
     return this.#closed;
   }
 
-  /** Whether the term has opened alone, and no key has run in it yet. */
+  /** Whether the period has opened alone, and no key has run in it yet. */
   get isUnused(): boolean {
     return this.#options.isAlone && this.#closed === undefined && !this.actors.hasStartedAny;
   }
 
-  /** Resolves when all keys of the `earlier` terms are locked, so that the shard may accept messages. */
+  /** Resolves when all keys of the `earlier` periods are locked, so that the shard may accept messages. */
   async open(earlier: readonly PeriodRef[]): Promise<void> {
     for (const { id } of earlier) this.awaitedPeriods.add(id);
-    // All shards of all kinds may open at once.
+    // Wait for a time slice, because all shards of all kinds may open together and would block the event loop.
     await this.#options.context.eventLoop.slices.moves.wait(this.#options.hosting.name);
     const keys = await Promise.all(earlier.map((period) => this.#keysOf(period)));
     earlier.forEach((period, at) =>
@@ -89,16 +99,17 @@ export class OwnershipPeriod {
     );
   }
 
-  /** Drains the actors, and resolves when nothing of the term is left. */
+  /** Drains the actors, and resolves when the period has no actors or states left. */
   async end(): Promise<void> {
     const { context, stored, hosting, epoch, onEnded } = this.#options;
     const closed = new ClosedPeriod({ context, locks: this.actors.locks, states: this.#states, epoch });
     this.#closed = closed;
-    // Once the lease has expired, the other nodes may start the next actors.
+    // Skip the grace period if the lease is expiring, because other nodes may then start the next actors.
     const skipsGrace = hosting.hasStopTimeout || stored?.heartbeat.isLeaseExpiring;
     await this.actors.close(context, skipsGrace ? 0 : Math.min(DRAIN_GRACE_MS, context.deadline.leftMs ?? Infinity));
     await closed.drained;
-    // An heir takes a term that is gone before its receipt for a loss, so even a term without states waits for that.
+    // A successor reports lost states if this period ends before the last acknowledgement. So even a period without
+    // states waits for that acknowledgement.
     const states = this.#states;
     if (states !== undefined && (states.ids().length > 0 || closed.awaitsAcknowledgement)) {
       await this.#offerStates(closed, states);
@@ -107,9 +118,9 @@ export class OwnershipPeriod {
   }
 
   /**
-   * Resolves when the claim in a store may be released: immediately if all other hosts answer and wait for single keys,
-   * and otherwise when the actors have ended. A wait for whole shards stalls actors that ask each other, but nothing
-   * else holds back a host that lacks the option.
+   * Resolves when the claim in a store may be released: immediately if all other hosts respond and wait for single
+   * keys, and otherwise when the actors have ended. A wait for whole shards stalls actors that ask each other, but
+   * nothing else holds back a host that lacks the option.
    */
   async releasable(): Promise<void> {
     const { peers, stored, hosting, members } = this.#options;
@@ -141,7 +152,7 @@ export class OwnershipPeriod {
     }
   }
 
-  /** Locks the keys of an earlier term, each until its actor there has ended. */
+  /** Locks the keys of an earlier period, each until its actor there has ended. */
   async #lockUntilEnded({ node, id }: PeriodRef, { locked, isHeir: isSuccessor }: EarlierKeys): Promise<void> {
     const { context, members } = this.#options;
     const { locks } = this.actors;
@@ -166,11 +177,11 @@ export class OwnershipPeriod {
       if (isSuccessor) this.#states?.logLoss(entityId, `the node ${node} left, went down or gave up during the move`);
       locks.release(entityId, holder);
     }
-    // This last question is the receipt, for which a closing node waits.
+    // This last request acknowledges the final page. A closing node waits for that acknowledgement.
     if (total > 0 && locked.size === 0) await askForEnds();
   }
 
-  /** Waits until the heir has all states, or no node wants them. */
+  /** Waits until the successor has all states, or no node wants them. */
   async #offerStates(closed: ClosedPeriod, states: CarriedStates): Promise<void> {
     const { context, kinds, hosting, members, index, stored } = this.#options;
     const nextOwner = () => closed.successor?.node ?? kinds.get(hosting.name)!.assignedNodes[index];
@@ -183,10 +194,10 @@ export class OwnershipPeriod {
     let rival: string | undefined;
     while (declinedOffers < DECLINED_OFFERS_MAX && closed.offer === "open" && !members.isClosed) {
       const node = nextOwner();
-      // The survey is not awaited, so that a silent member does not prolong the offer.
+      // The poll is not awaited, so that a silent member does not prolong the offer.
       if (node === undefined) this.#endOfferIfLastHost(closed);
       const request = { about: "states", term: this.ref, hasHeir: closed.successor !== undefined } as const;
-      // A yes is no progress of `close()`, because that node may never be able to open the shard.
+      // An acceptance does not count as progress of `close()`, because that node may never be able to open the shard.
       const isWanted = node !== undefined &&
         await Promise.race([closed.offerEnded, members.askUntilReplied(node, request)]);
       declinedOffers = isWanted ? 0 : declinedOffers + 1;

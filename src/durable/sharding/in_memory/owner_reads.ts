@@ -16,7 +16,7 @@ export interface OwnerRead {
 
 /** Reads the owners of one kind's shards, one read at a time. */
 export class OwnerReads {
-  /** How many reads have begun. A read with a higher number shows the store as it is now, or later. */
+  /** How many reads have started. A read with a higher number shows the store as it is now, or later. */
   startedCount = 0;
   readonly #store: SharedStore;
   readonly #kind: string;

@@ -1,6 +1,7 @@
 /**
  * Ends stray shards. Without a store, a node opens any shard that it is asked for, because the sender may know of a
- * change that this node has not heard of. If it was the sender that erred, the shard's keys have second actors here.
+ * change that this node has not learned of. If the sender was wrong, the shard is a _stray_, and its keys have
+ * duplicate actors here.
  *
  * Two rules of `shard_locator.ts` let such a shard fall out of use: redirects expire, and this node's own messages go
  * to the assigned node.
@@ -21,7 +22,10 @@ const UNUSED_MS = 5_000;
 /** How long after its last request a stray shard may finish its work. A drain would abandon a long call. */
 const WORK_MS = 60_000;
 
-/** How often a stray shard with work is checked. It is a prime, so that the checks do not keep meeting a poller. */
+/**
+ * How often a stray shard with work is checked. The interval is prime, so that the checks do not always coincide with
+ * an actor's periodic work.
+ */
 const CHECK_MS = 97;
 
 export interface StrayShardsOptions {

@@ -1,6 +1,6 @@
 /**
- * Notices another process that has this node's id. The store cannot tell the two apart, so they take each other's
- * shards. No data is lost by that, but every step that is running starts again.
+ * Detects another process that has this node's id. The store cannot tell the two apart, so they take each other's
+ * shards. No data is lost, but every step that is running starts again.
  * @module
  */
 
@@ -38,7 +38,10 @@ export class DuplicateNodeWatch {
     this.#emit = emit;
   }
 
-  /** How many times a duplicate process has stopped. Each may have left shards that this one mistakes for its own. */
+  /**
+   * How many times a duplicate process has stopped. Each may have claimed shards that this process still counts as its
+   * own.
+   */
   get ended(): number {
     return this.#endedCount;
   }

@@ -123,7 +123,7 @@ export class Heartbeat {
     return () => this.#outageListeners.delete(listener);
   }
 
-  /** Whether heartbeats succeed while other statements fail or get no answer, as when a table is locked. */
+  /** Whether heartbeats succeed while other statements fail or get no response, as when a table is locked. */
   get isStoreBlocked(): boolean {
     return !this.isFailing && this.#store.trouble?.() !== undefined;
   }

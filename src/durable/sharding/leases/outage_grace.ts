@@ -1,7 +1,7 @@
 /**
  * A grace period that lets nodes keep their shards through a store outage that affects all of them. A node whose lease
- * is expiring asks each _rival_, a node that could claim its shards, to promise not to (to _spare_ it). This only
- * avoids repeated work: the claim alone decides who may write. `outage_grace_rules.ts` has the policy.
+ * is expiring asks each node that could claim its shards to promise not to (to _spare_ it). This only avoids repeated
+ * work: the claim alone decides who may write. `outage_grace_rules.ts` has the policy.
  * @module
  */
 
@@ -49,7 +49,7 @@ export class OutageGrace {
     return this.#heartbeat.isLeaseExpired && this.leaseStatus === "exposed";
   }
 
-  /** The nodes whose shards this one has promised not to take. */
+  /** The nodes whose shards this node has promised not to take. */
   get spared(): Pick<ReadonlySet<string>, "has" | "size"> {
     return this.#promisesGiven;
   }

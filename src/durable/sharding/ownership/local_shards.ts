@@ -9,7 +9,7 @@ import { Shard } from "../../host/shard.ts";
 import { LazyShard } from "./lazy_shard.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 
-/** The shard that runs the durable actors or workflows of `shard`, unless that is dormant or has ordinary actors. */
+/** Returns the running `Shard` behind `shard`, or undefined if `shard` is dormant or has in-memory actors. */
 export function runningShard(shard: LocalShard | undefined): Shard | undefined {
   return shard instanceof Shard ? shard : shard instanceof LazyShard ? shard.awake : undefined;
 }

@@ -74,8 +74,8 @@ export class ShardReconciler {
   }
 
   /**
-   * Drops the shards that were taken over, and claims those without a live owner. An incoming message would trigger the
-   * same, but timers and workflows must continue without one.
+   * Drops the shards that were taken over, and claims those without a live owner. An incoming message would also
+   * trigger a claim, but timers and workflows must continue without one.
    */
   async #reconcile(): Promise<void> {
     const { context: { builtIns }, kinds, hosted, stored } = this.#options;

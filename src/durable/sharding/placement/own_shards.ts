@@ -157,7 +157,7 @@ export class OwnShards {
     const shard = await this.take(index, { isBackground: true });
     if (!shard.isOpen) return;
     await shard.checked;
-    // A shard that is lost during its check does not wake, even if it has work.
+    // Retry, because a shard that is lost during its check does not wake, even if it has work.
     if (!shard.isOpen) await this.takeAndCheck(index);
   }
 

@@ -12,8 +12,9 @@ import { MOVING_SHARE, STABLE_MS } from "../limits.ts";
 const SLACK = 1.25;
 
 /**
- * Which host should have each shard of a kind, so that no shard goes to code that is older than its data. Such a shard
- * is placed among the hosts that are new enough or, if there is none, as after a rollback, among the newest ones.
+ * Assigns each shard of a kind to a host, so that no shard goes to code that is older than its data. A shard whose
+ * usual host is too old is placed among the hosts that are new enough or, if there is none, as after a rollback, among
+ * the newest ones.
  *
  * @param versions The version of each shard.
  * @param hosts The version of each host's code.
@@ -96,8 +97,8 @@ export interface OrphanedShard {
 }
 
 /**
- * The ownerless shards that this node should take, so that their timers and workflows continue. An owner that is merely
- * silent keeps its shards until its lease in the store expires.
+ * Returns the ownerless shards that this node should take, so that their timers and workflows continue. An owner that
+ * is merely silent keeps its shards until its lease in the store expires.
  */
 export function shardsToTake(
   { self, assignedNodes }: PlacementView,

@@ -1,20 +1,21 @@
 /**
- * The questions that nodes ask each other about an exclusive kind, and their answers. A _term_ is one node's time with
- * one shard. Each question is safe to repeat. A node answers nothing if it does not know the kind, term or question.
+ * The requests that nodes send each other about an exclusive kind, and their responses. An _ownership period_ is the
+ * time for which one node has one shard. Each request is safe to repeat. The result is undefined if the receiver does
+ * not know the kind, period or request. On the wire, a period is called `term`, and its successor `heir`.
  *
  * A shard moves in these steps:
  *
- * 1. The old term closes, and its actors begin to drain. A new message bounces, and waits in its sender's shard buffer
- *    until the end of step 3.
- * 2. The next owner asks all members for their `holdings`, until no other member has the shard.
- * 3. The new term asks for the `keys` of the old term, locks them, and then opens.
- * 4. The new term polls for the keys whose actors have ended (`ends`). A message for a locked key waits in the next
+ * 1. The old period closes, and its actors begin to drain. A new message bounces, and waits in its sender's shard
+ *    buffer until the end of step 3.
+ * 2. The next owner asks all members for the shards that they own (`holdings`), until no other member has the shard.
+ * 3. The new period asks for the `keys` of the old period, locks them, and then opens.
+ * 4. The new period polls for the keys whose actors have ended (`ends`). A message for a locked key waits in the next
  *    actor's mailbox.
  * 5. A key is unlocked, and its factory gets the state from that reply. Messages wait in the mailbox until `started`
  *    has returned.
- * 6. The old term checks that its `states` are wanted, until all are acknowledged.
+ * 6. The old period checks that its `states` are wanted, until all are acknowledged.
  *
- * A member has a shard while its term is open, and without a store also while its own placement assigns the shard to
+ * A member has a shard while its period is open, and without a store also while its own placement assigns the shard to
  * it. Only `handover` carries states. With `exclusive` alone, the factory gets none, and the last step does not occur.
  *
  * With a store, the next owner needs the claim before it asks the members. The old owner releases it before the drain
@@ -23,7 +24,7 @@
  * @module
  */
 
-/** Identifies a term to other nodes. */
+/** Identifies an ownership period to other nodes. */
 export interface PeriodRef {
   readonly node: string;
   readonly id: string;
@@ -31,31 +32,34 @@ export interface PeriodRef {
   readonly index: number;
 }
 
-/** A later term that asks for the states of a closed one. */
+/** A later ownership period that asks for the states of a closed period. */
 export interface Successor extends PeriodRef {
   /** With a store, the epoch of the last claim before its own under which the shard may have run. */
   readonly previousEpoch?: number | undefined;
 }
 
-/** Asks for a page of a closed term's list. `after` counts the entries that have arrived, and acknowledges them. */
+/** Asks for a page of a closed period's list. `after` counts the entries that have arrived, and acknowledges them. */
 export interface PageRequest {
   readonly id: string;
   readonly after: number;
-  /** Set if the asker has the option `handover`. */
+  /** Set if the sender has the option `handover`. */
   readonly from?: Successor | undefined;
 }
 
 export type PeriodRequest =
-  /** Which shards does the receiver hold, and which of its terms still drain? */
+  /** Which shards does the receiver hold, and which of its periods still drain? */
   | { readonly about: "holdings" }
-  /** Which keys had an actor or a state when a term closed? */
+  /** Which keys had an actor or a state when a period closed? */
   | { readonly about: "keys" } & PageRequest
-  /** Which of those keys have no actor any more? The answer waits a moment for the first. */
+  /** Which of those keys have no actor any more? The response waits briefly for the first such key. */
   | { readonly about: "ends" } & PageRequest
-  /** Does the receiver collect the states of the asker's closed term, or will it? */
+  /**
+   * Is the receiver collecting the states of the sender's closed period (`term`), or will it? `hasHeir` says whether
+   * that period already has a successor.
+   */
   | { readonly about: "states"; readonly term: PeriodRef; readonly hasHeir: boolean };
 
-/** The answer to each question. */
+/** The response to each request. */
 export interface PeriodResponses {
   readonly holdings: OwnedShards;
   readonly keys: { readonly entityIds: readonly string[]; readonly total: number; readonly isHeir: boolean };
@@ -63,7 +67,7 @@ export interface PeriodResponses {
   readonly states: boolean;
 }
 
-/** What a node has of a kind. */
+/** The shards of a kind that a node owns or is draining. */
 export interface OwnedShards {
   /**
    * The indexes of the shards that the node holds: it has them open or, without a store, assigns them to itself. They
@@ -73,11 +77,11 @@ export interface OwnedShards {
   readonly closed: readonly PeriodRef[];
   /** The node's latest claims in the store that it has released without opening their shards. */
   readonly unused: readonly { readonly index: number; readonly epoch: number }[];
-  /** Whether the node still offers the kind. A host that is closing answers too. */
+  /** Whether the node still offers the kind. A host that is closing still responds, but offers nothing. */
   readonly isOffered: boolean;
 }
 
-/** A key whose actors in a term have ended. Only the term's heir gets the encoded state. */
+/** A key whose actors have ended in a period. Only the period's successor gets the encoded state. */
 export interface EndedKey {
   readonly entityId: string;
   readonly state?: string | undefined;

@@ -14,7 +14,7 @@ import type { Reports } from "../../../runtime/reporting/reports.ts";
 import { OwnerLostError } from "../../common/errors.ts";
 import { resultOf, type ShardTask } from "./shard_task.ts";
 
-/** By reason, the end of the sentence "The tell was dropped, because ...". */
+/** For each reason, the text that completes the sentence "The tell was dropped, because ...". */
 const EXPLANATIONS = {
   timeout: "there was no room or no way to the actor until the timeout of doSend",
   aborted: "the signal of doSend aborted before the message could be delivered",

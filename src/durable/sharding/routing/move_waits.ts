@@ -25,7 +25,9 @@ class Senders {
     this.#firstTurns.set(sender, sender.mailbox.taken);
   }
 
-  /** Whether any sender still waits. Those that do not are set aside, so that no later call checks them again. */
+  /**
+   * Whether any sender still waits. Senders that have moved on are removed, so that no later call checks them again.
+   */
   isAnyWaiting(): boolean {
     for (const [sender, turn] of this.#firstTurns) {
       if (sender.mailbox.taken === turn) return true;

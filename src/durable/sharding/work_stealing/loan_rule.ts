@@ -41,8 +41,8 @@ function totalWaitMs({ waitingSteps, waitedMs }: ShardLoad): number {
 
 /**
  * Whether a shard's steps have waited long enough for a move. A worker that has long been full is likely to stay full,
- * so they count as waiting since then, unless slow commits make the move costly. A long history is costly to replay, so
- * it always waits the whole time, and also for the poll that an idle borrower skips.
+ * so the steps count as waiting since then, unless slow commits make the move costly. A long history is costly to
+ * replay, so its shard always waits the whole time, and also for the poll that an idle borrower skips.
  */
 function isOverdue(load: ShardLoad): boolean {
   if (load.isLoading || load.waitingSteps === 0) return false;

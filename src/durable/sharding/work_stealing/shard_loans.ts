@@ -23,8 +23,9 @@ import { loanOffer, loanRequest } from "../protocol/owns_requests.ts";
 import type { LoanMessage, Peers } from "../protocol/peers.ts";
 
 /**
- * More shards are advised if a kind has fewer than `perWorker` for each worker, and a job has waited for `waitMs` while
- * no step started or ended on its worker. Short jobs get no such advice, because more shards slow their commits.
+ * A warning recommends more shards if a kind has fewer than `perWorker` for each worker, and a job has waited for
+ * `waitMs` while no step started or ended on its worker. Short jobs get no such advice, because more shards slow their
+ * commits.
  */
 const FEW_SHARDS = { perWorker: 4, waitMs: 60_000 } as const;
 
