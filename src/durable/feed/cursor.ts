@@ -13,7 +13,7 @@ export interface Position {
 /** The sentinel time of the position before the oldest retained event. */
 export const NO_EVENT = -1;
 
-/** A reader's position. If it is in the middle of an event that a migration split, `parts` counts those read. */
+/** A reader's position. Within an event that a migration has split, `parts` counts the parts already read. */
 export interface Cursor extends Position {
   readonly parts?: number | undefined;
 }

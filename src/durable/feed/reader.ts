@@ -53,7 +53,7 @@ export interface ReaderFeed {
 
 export interface ReaderStart extends Pick<ReadEvents, "last" | "counted"> {
   readonly cursor: Cursor | undefined;
-  /** Whether the reader must wait for its start offset, which {@linkcode EventReader.marked} supplies. */
+  /** Whether the reader must wait for its start offset, which {@linkcode EventReader.setStartOffset} supplies. */
   readonly needsMark: boolean;
 }
 

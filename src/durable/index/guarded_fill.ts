@@ -7,12 +7,12 @@ import type { CrashGuard } from "../host/crash_guard.ts";
 import { BACKFILLS_MAX } from "../host/limits.ts";
 import type { EntryErrors, FillWatcher, KindIndexes } from "./kind_indexes.ts";
 
-/** The backfills of one scan in one shard. Ends the scan's guard when they have made progress. */
+/** Runs the backfills of one scan in one shard, and ends the scan's crash guard once they have made progress. */
 export class GuardedFill implements FillWatcher {
   readonly #indexes: KindIndexes;
   readonly #guard: CrashGuard;
   #storedCount = 0;
-  /** The latest backfill of a suspect scan. */
+  /** The latest backfill of a scan that is suspected of causing crashes. The next backfill waits for it. */
   #previous: Promise<unknown> = Promise.resolve();
 
   constructor(indexes: KindIndexes, guard: CrashGuard) {
@@ -28,12 +28,18 @@ export class GuardedFill implements FillWatcher {
     return filled;
   }
 
-  /** An actor that gets no entry is loaded at each start, so any actor up to the first entry may cause the crashes. */
+  /**
+   * Names the actor as a possible cause of crashes until the first entry is stored. An actor that gets no entry is
+   * loaded again at each start, so any of the actors up to that entry may be the cause.
+   */
   loading(entityId: string): void {
     if (this.#storedCount === 0) this.#guard.resumesWith(`/${entityId}`);
   }
 
-  /** A suspect scan stays guarded until it has passed as many actors as the crashed process was loading at once. */
+  /**
+   * Counts a stored backfill. A suspect scan stays guarded until it has passed as many actors as the crashed process
+   * was loading concurrently.
+   */
   stored(): void {
     this.#storedCount++;
     if (this.#storedCount === (this.#guard.isSuspect ? BACKFILLS_MAX : 1)) this.#guard.end({ hasProgressed: true });

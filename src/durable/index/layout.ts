@@ -5,7 +5,7 @@
  * - `~kind/index` has the entries, as keys;
  * - `~kind/index/keys` has the entry of each actor under its key. So an entry is found and removed even if the code now
  *   computes another state from the same data;
- * - `~kind/~attendance` has a `RoomRecord` under the key of each actor at which tabs are present. An empty stamp of
+ * - `~kind/~attendance` has a `PresenceRecord` under the key of each actor at which tabs are present. An empty stamp of
  *   that name says that there may be some, so that other kinds need no read for them.
  *
  * No collection of a program begins with `~`. That is how exports and imports know what to leave out.

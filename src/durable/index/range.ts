@@ -74,7 +74,9 @@ export class Bounds {
   /** The hash of the index from which each cursor comes. */
   readonly #origins: Map<Bound, string> = new Map();
 
-  /** @throws {TypeError | RangeError} If a bound would fit no index. */
+  /**
+   * @throws {TypeError | RangeError} If a bound is invalid for every possible index.
+   */
   constructor(kind: string, range: IndexRange) {
     this.action = `Cannot read the index ${shown(range.index)} of "${kind}"`;
     this.#index = `${kind}/${range.index}`;

@@ -25,7 +25,7 @@ import { PresentTabs, type Tab, type TabReport } from "./tabs.ts";
 export interface RoomRecord {
   readonly handler: string;
   readonly tabs: readonly Tab[];
-  /** Whether the actor has had a state since the first tab came. If it has none now, it was deleted. */
+  /** Whether the actor has had a state since the first tab arrived. If so, and it has none now, it was deleted. */
   readonly hasExisted: boolean;
 }
 
@@ -33,7 +33,7 @@ export interface PresenceNotifierHost {
   readonly clock: Clock;
   /** Resolves when the store has confirmed that this node still owns the shard. */
   confirm(): Promise<void>;
-  /** Stores the serialized {@linkcode RoomRecord}, or deletes it if `text` is undefined. */
+  /** Stores the serialized {@linkcode PresenceRecord}, or deletes it if `text` is undefined. */
   save(text: string | undefined): Promise<void>;
   send(notice: AnyMessage): Promise<unknown>;
   /** Called when a notification has failed and will be retried. */
@@ -50,7 +50,7 @@ export class PresenceNotifier {
   readonly #tabs: PresentTabs;
   #handler: string;
   #hasExisted: boolean;
-  /** The JSON that was last stored (`#saved`) and last delivered to the actor (`#told`); undefined if unknown. */
+  /** The JSON that was last stored (`#saved`) and last delivered to the actor (`#delivered`); undefined if unknown. */
   #saved: string | undefined;
   #told: string | undefined;
   readonly #rounds: RoundResults<true> = new RoundResults();
@@ -58,7 +58,7 @@ export class PresenceNotifier {
   #idle: Delay;
   #pause: Delay | undefined;
   #backoff: Delay | undefined;
-  /** Whether `told()` was called since the current loop iteration started. If so, the backoff is skipped. */
+  /** Whether `whenNotified()` was called since the current loop iteration started. If so, the backoff is skipped. */
   #isAwaited = false;
   #isClosed = false;
 

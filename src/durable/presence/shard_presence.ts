@@ -74,7 +74,7 @@ export class ShardPresence implements PresenceTracker {
     for (const room of this.#rooms.values()) room.close();
   }
 
-  /** The timers of entities that are never closed must not keep the process alive. */
+  /** Closes this tracker when the actor system shuts down, so that its timers do not keep the process alive. */
   #closeWithSystem(): void {
     if (this.#isClosed) return;
     const listener = { heard: ignore("Only the end matters"), closed: () => this.close() };

@@ -86,7 +86,7 @@ export class PresentTabs {
         visit.endsAt = now + CLOSED_TAB_MS;
       }
     }
-    // A page that is reloaded comes back with another id and the same value.
+    // Match new tabs to closed ones by value, because a reloaded page returns with another id and the same value.
     const closed = Map.groupBy(this.#visits.filter(({ isClosed }) => isClosed), ({ tab }) => tab.text);
     for (const tab of unmatched.values()) {
       const reloaded = closed.get(tab.text)?.shift();
