@@ -6,14 +6,14 @@
 import type { Clock, ClockTimer } from "../../base/clock.ts";
 import { PRESENCE_LENGTH_MAX } from "../common/limits.ts";
 import { PRESENCE_GRACE_MS } from "./limits.ts";
-import type { Interest } from "./protocol.ts";
+import type { FeedInterest } from "./protocol.ts";
 import type { Sink } from "./reader.ts";
-import { type Entries, type Entry, PresenceList, type RosterChange } from "./presence_list.ts";
+import { type PresenceDelta, type PresenceEntries, type PresenceEntry, PresenceList } from "./presence_list.ts";
 
 /** A complete presence list, or a delta to it. `count` includes entries beyond the list's size limit. */
 export interface PresenceChange {
   readonly isWhole: boolean;
-  readonly set: readonly Entry[];
+  readonly set: readonly PresenceEntry[];
   readonly gone: readonly string[];
   readonly count: number;
 }
@@ -37,9 +37,9 @@ export class Presence {
   readonly #all: PresenceList = new PresenceList();
   #run = "";
   /** The list as it was last delivered to the subscribers. */
-  readonly #shown: PresenceList = new PresenceList();
+  readonly #delivered: PresenceList = new PresenceList();
   /** Entries that are still shown after a change of owner, although the new owner has not listed them yet. */
-  readonly #lingering: Map<string, string> = new Map();
+  readonly #retained: Map<string, string> = new Map();
   #grace: ClockTimer | undefined;
 
   constructor(clock: Clock) {
@@ -59,8 +59,8 @@ export class Presence {
   }
 
   /** Builds the presence part of the next lease request. */
-  interest(): Interest["presence"] {
-    const own = this.#hasChanged ? this.#sent.become([{ entries: this.#own, count: this.#own.size }]) : undefined;
+  interest(): FeedInterest["presence"] {
+    const own = this.#hasChanged ? this.#sent.setToUnion([{ entries: this.#own, count: this.#own.size }]) : undefined;
     const isSent = this.#isSent;
     this.#hasChanged = false;
     this.#isSent = true;
@@ -74,27 +74,27 @@ export class Presence {
   }
 
   /** Applies a change of the owner's list. Returns `false` if earlier ones are missing. */
-  apply(run: string, change: RosterChange): boolean {
+  apply(run: string, change: PresenceDelta): boolean {
     if (run === this.#run && change.version <= this.#all.version) return true;
     if ((run !== this.#run && change.base !== undefined) || !this.#all.apply(change)) return false;
-    if (run !== this.#run && this.#shown.count > 0) this.#linger();
+    if (run !== this.#run && this.#delivered.count > 0) this.#retainDuringGrace();
     this.#run = run;
-    this.#show();
+    this.#deliverChanges();
     return true;
   }
 
   /** Returns the complete list, as the subscribers currently see it. */
   whole(): PresenceChange {
-    const { set, count } = this.#shown.whole();
+    const { set, count } = this.#delivered.whole();
     return { isWhole: true, set, gone: [], count };
   }
 
   /** Sends the complete list to the subscribers that have not received it yet. */
-  greet(): void {
+  sendInitialList(): void {
     if (this.#run === "") return;
     let whole: PresenceChange | undefined;
-    for (const [sink, isGreeted] of this.sinks) {
-      if (isGreeted) continue;
+    for (const [sink, hasInitialList] of this.sinks) {
+      if (hasInitialList) continue;
       this.sinks.set(sink, true);
       sink.presence(whole ??= this.whole());
     }
@@ -105,24 +105,24 @@ export class Presence {
   }
 
   /** Keeps showing the old entries for a while, because a new owner learns them only as each node renews its lease. */
-  #linger(): void {
-    for (const [id, text] of this.#shown.entries) this.#lingering.set(id, text);
+  #retainDuringGrace(): void {
+    for (const [id, text] of this.#delivered.entries) this.#retained.set(id, text);
     this.#grace?.cancel();
     this.#grace = this.#clock.schedule(PRESENCE_GRACE_MS, () => {
-      this.#lingering.clear();
-      this.#show();
+      this.#retained.clear();
+      this.#deliverChanges();
     });
   }
 
-  #show(): void {
-    for (const id of this.#lingering.keys()) if (this.#all.entries.has(id)) this.#lingering.delete(id);
-    const lists: Entries[] = [this.#all, { entries: this.#lingering, count: this.#lingering.size }];
-    const changed = this.#shown.become(lists);
+  #deliverChanges(): void {
+    for (const id of this.#retained.keys()) if (this.#all.entries.has(id)) this.#retained.delete(id);
+    const lists: PresenceEntries[] = [this.#all, { entries: this.#retained, count: this.#retained.size }];
+    const changed = this.#delivered.setToUnion(lists);
     if (changed !== undefined) {
       const change = { isWhole: false, set: changed.set, gone: changed.gone, count: changed.count };
-      for (const [sink, isGreeted] of this.sinks) if (isGreeted) sink.presence(change);
+      for (const [sink, hasInitialList] of this.sinks) if (hasInitialList) sink.presence(change);
     }
-    this.greet();
+    this.sendInitialList();
   }
 }
 

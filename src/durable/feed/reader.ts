@@ -54,7 +54,7 @@ export interface ReaderFeed {
 export interface ReaderStart extends Pick<ReadEvents, "last" | "counted"> {
   readonly cursor: Cursor | undefined;
   /** Whether the reader must wait for its start offset, which {@linkcode EventReader.setStartOffset} supplies. */
-  readonly needsMark: boolean;
+  readonly needsStartOffset: boolean;
 }
 
 /** Delivers an actor's events after a cursor to one sink, from the cache if possible, or else from the store. */
@@ -62,7 +62,7 @@ export class EventReader {
   readonly #sink: EventSink;
   readonly #feed: ReaderFeed;
   readonly #latest: Pick<ReadEvents, "last" | "counted">;
-  readonly #closed: () => void;
+  readonly #onClose: () => void;
   /** Undefined until it is known where the reader begins. */
   #cursor: Cursor | undefined;
   /** The end of the event log when the reader subscribed. Cleared once the reader has started. */
@@ -79,19 +79,19 @@ export class EventReader {
   constructor(
     feed: ReaderFeed,
     sink: EventSink,
-    { cursor, needsMark, ...latest }: ReaderStart,
+    { cursor, needsStartOffset, ...latest }: ReaderStart,
     closed: () => void,
   ) {
     this.#feed = feed;
     this.#sink = sink;
     this.#cursor = cursor;
     this.#latest = latest;
-    this.#startOffset = needsMark ? "awaited" : undefined;
-    this.#closed = closed;
+    this.#startOffset = needsStartOffset ? "awaited" : undefined;
+    this.#onClose = closed;
   }
 
   /** Supplies the start offset that was requested for this reader. */
-  marked(offset: OffsetResult): void {
+  setStartOffset(offset: OffsetResult): void {
     this.#startOffset = offset;
   }
 
@@ -105,7 +105,7 @@ export class EventReader {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#setPage(undefined);
-    this.#closed();
+    this.#onClose();
   }
 
   /** Closes the subscription, and notifies the sink. */
@@ -134,7 +134,7 @@ export class EventReader {
     if (segment?.has(cursor) && cursor.seq < segment.end.seq) {
       const { batch, to } = segment.take(cursor, room);
       this.#moveTo(to);
-      this.#give(batch);
+      this.#deliver(batch);
       return to.seq < tail.end.seq;
     }
     this.#setPage(undefined);
@@ -142,7 +142,7 @@ export class EventReader {
     const isCaughtUp = segment === tail || (isTrusted && cursor.seq >= tail.end.seq);
     if (!isCaughtUp) return this.#read();
     this.#run = run;
-    if (this.#version !== this.#feed.version) this.#give({ events: [], cursor: encodeCursor(cursor) });
+    if (this.#version !== this.#feed.version) this.#deliver({ events: [], cursor: encodeCursor(cursor) });
     return false;
   }
 
@@ -166,7 +166,7 @@ export class EventReader {
   }
 
   #open({ anchor, parts, segment, isReset, isTruncated = false }: Extract<CachedPage, { kind: "page" }>): void {
-    const had = this.#cursor?.parts;
+    const partsRead = this.#cursor?.parts;
     // Without its start offset, the reader cannot tell whether it skips events that came after it had subscribed.
     const mayHaveMissed = this.#startOffset === "lost" && (this.#cursor === undefined || isReset) &&
       anchor.at !== NO_EVENT;
@@ -176,7 +176,7 @@ export class EventReader {
       this.#version = undefined;
       this.#sink.reset(isTruncated || mayHaveMissed);
     } else if (parts !== undefined) {
-      this.#give({ events: eventsOf({ ...anchor, parts }).slice(had), cursor: encodeCursor(anchor) });
+      this.#deliver({ events: eventsOf({ ...anchor, parts }).slice(partsRead), cursor: encodeCursor(anchor) });
     }
   }
 
@@ -192,7 +192,7 @@ export class EventReader {
     this.#run = this.#feed.run;
   }
 
-  #give(batch: EventBatch): void {
+  #deliver(batch: EventBatch): void {
     this.#startOffset = undefined;
     this.#version = this.#feed.version;
     this.#sink.events(batch, this.#version);

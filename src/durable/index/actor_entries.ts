@@ -15,7 +15,7 @@ interface IndexEntry {
   /** The values of the indexed fields. Undefined until a turn has computed them. */
   values: readonly unknown[] | undefined;
   /** Whether the actor already had an unindexable value when loaded. Its turns still succeed, to allow a repair. */
-  isExcused: boolean;
+  wasUnindexable: boolean;
 }
 
 /** The entries of one loaded actor in the indexes of its kind. See {@linkcode ActorIndexEntries}. */
@@ -36,21 +36,26 @@ export class ActorEntries implements ActorIndexEntries {
     const entryErrors = indexes.incomplete.length === 0 ? undefined : await indexes.fill(key);
     const entries = indexes.all.map(async (index): Promise<IndexEntry> => {
       const entry = await indexes.store.entryOf(index, key);
-      return { index, entry, values: undefined, isExcused: entry === undefined && entryErrors?.has(index) === true };
+      return {
+        index,
+        entry,
+        values: undefined,
+        wasUnindexable: entry === undefined && entryErrors?.has(index) === true,
+      };
     });
     return new ActorEntries(indexes, key, await Promise.all(entries));
   }
 
   write(turn: Turn, state: object | undefined): Error | undefined {
     let writes: IndexWrites | undefined;
-    let refusal: Error | undefined;
+    let indexError: Error | undefined;
     for (const current of this.#entries) {
       const { index } = current;
       if (state && current.values && index.declared.isUnchanged(state, current.values)) continue;
       const values = state && index.declared.valuesIn(state);
       const entry = values && index.declared.entryOf(this.#key, values);
       if (entry instanceof Error) {
-        if (!current.isExcused) refusal ??= entry;
+        if (!current.wasUnindexable) indexError ??= entry;
         continue;
       }
       if (entry !== current.entry) {
@@ -60,9 +65,9 @@ export class ActorEntries implements ActorIndexEntries {
       }
       current.entry = entry;
       current.values = values;
-      current.isExcused = false;
+      current.wasUnindexable = false;
     }
     turn.index = writes;
-    return refusal;
+    return indexError;
   }
 }

@@ -44,7 +44,7 @@ export class IndexStore {
   }
 
   /** Whether stored indexes have missed no write: their stamp is from the previous epoch, with no import since. */
-  follows({ epoch }: Stamp): boolean {
+  isUpToDate({ epoch }: Stamp): boolean {
     return this.#imports === 0 && epoch === this.#firstEpoch - 1;
   }
 

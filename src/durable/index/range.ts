@@ -92,16 +92,18 @@ export class Bounds {
   check(parts: readonly IndexPart[]): void {
     const { fields } = parts[0]!;
     for (const [name, origin] of this.#origins) {
-      if (origin !== this.#originOf(fields)) throw this.#refusal(`${name} is a cursor of another index`);
+      if (origin !== this.#originOf(fields)) throw this.#invalidBoundError(`${name} is a cursor of another index`);
     }
     for (const [name, values] of this.#values) {
       if (values.length > fields.length) {
-        throw this.#refusal(`${name} has ${values.length} values, but the fields are only ${fields.join(", ")}`);
+        throw this.#invalidBoundError(
+          `${name} has ${values.length} values, but the fields are only ${fields.join(", ")}`,
+        );
       }
       for (const [at, value] of values.entries()) {
         const tags = parts.map(({ types }) => types[at]).join("").replaceAll(NULL, "");
         if (value === null || tags === "" || tags.includes(tagOf(value)!)) continue;
-        throw this.#refusal(
+        throw this.#invalidBoundError(
           `the field "${fields[at]}" is ${TYPE_NAMES[tags[0]!]}, but ${name} has ${typeNameOf(value)}`,
         );
       }
@@ -123,10 +125,12 @@ export class Bounds {
     if (bound === undefined || (bound === null && takesCursor)) return undefined;
     if (typeof bound === "string" && takesCursor) return this.#readCursor(name, bound);
     if (!Array.isArray(bound) || (bound.length === 0 && name !== "prefix")) {
-      throw this.#refusal(`${name} must be an array with values for the first fields, such as ["ada"]`);
+      throw this.#invalidBoundError(`${name} must be an array with values for the first fields, such as ["ada"]`);
     }
     for (const value of bound) {
-      if (tagOf(value) === undefined) throw this.#refusal(`${name} has ${typeNameOf(value)}, which no index holds`);
+      if (tagOf(value) === undefined) {
+        throw this.#invalidBoundError(`${name} has ${typeNameOf(value)}, which no index holds`);
+      }
     }
     this.#values.set(name, [...bound]);
     return encodeValues(bound);
@@ -136,7 +140,7 @@ export class Bounds {
     const [text = "", origin = ""] = cursor.split(".", 2);
     const entry = fromBase64Url(text);
     if (!entry?.endsWith(NEXT) || withChecksum(`${text}.${origin}`) !== cursor) {
-      throw this.#refusal(
+      throw this.#invalidBoundError(
         `${name} must be an array of values or the cursor of a listed actor, but is ${shown(cursor)}`,
       );
     }
@@ -144,7 +148,7 @@ export class Bounds {
     return entry;
   }
 
-  #refusal(why: string): TypeError {
+  #invalidBoundError(why: string): TypeError {
     return new TypeError(`${this.action}: ${why}`);
   }
 }

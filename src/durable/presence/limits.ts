@@ -15,4 +15,4 @@ export const LATE_EXPIRY_MS = 1_000;
 export const CLOSED_TAB_MS = 4_500;
 
 /** The retry backoff after a failed presence notification. Later changes also wait for the retry. */
-export const NOTICE_RETRY: Backoff = { minMs: 1_000, maxMs: 8_000 };
+export const NOTIFICATION_RETRY: Backoff = { minMs: 1_000, maxMs: 8_000 };

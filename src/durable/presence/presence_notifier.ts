@@ -17,12 +17,12 @@ import { NotStoredError, StoreLostError } from "../common/errors.ts";
 import { PRESENCE_ENTRIES_MAX, PRESENCE_GAP_MS } from "../common/limits.ts";
 import { shortId } from "../feed/short_id.ts";
 import type { Turn } from "../store/turn.ts";
-import { NOTICE_RETRY } from "./limits.ts";
+import { NOTIFICATION_RETRY } from "./limits.ts";
 import { RoundResults } from "./round_results.ts";
 import { PresentTabs, type Tab, type TabReport } from "./tabs.ts";
 
 /** An actor's presence state, stored as JSON so that the shard's next owner can continue from it. */
-export interface RoomRecord {
+export interface PresenceRecord {
   readonly handler: string;
   readonly tabs: readonly Tab[];
   /** Whether the actor has had a state since the first tab arrived. If so, and it has none now, it was deleted. */
@@ -35,7 +35,7 @@ export interface PresenceNotifierHost {
   confirm(): Promise<void>;
   /** Stores the serialized {@linkcode PresenceRecord}, or deletes it if `text` is undefined. */
   save(text: string | undefined): Promise<void>;
-  send(notice: AnyMessage): Promise<unknown>;
+  send(notification: AnyMessage): Promise<unknown>;
   /** Called when a notification has failed and will be retried. */
   failed(error: unknown): void;
   /** Called when the last tab has left. The notifier accepts no further reports. */
@@ -52,7 +52,7 @@ export class PresenceNotifier {
   #hasExisted: boolean;
   /** The JSON that was last stored (`#saved`) and last delivered to the actor (`#delivered`); undefined if unknown. */
   #saved: string | undefined;
-  #told: string | undefined;
+  #delivered: string | undefined;
   readonly #rounds: RoundResults<true> = new RoundResults();
   /** The loop's three waits: for the next change or expiry, between notifications, and after a failure. */
   #idle: Delay;
@@ -62,12 +62,12 @@ export class PresenceNotifier {
   #isAwaited = false;
   #isClosed = false;
 
-  constructor(host: PresenceNotifierHost, { handler, tabs, hasExisted }: RoomRecord) {
+  constructor(host: PresenceNotifierHost, { handler, tabs, hasExisted }: PresenceRecord) {
     this.#host = host;
     this.#handler = handler;
     this.#hasExisted = hasExisted;
     this.#tabs = new PresentTabs(tabs, host.clock.now());
-    this.#idle = this.#untilNextEnd();
+    this.#idle = this.#delayUntilNextExpiry();
   }
 
   /** Applies a gateway's report of its tabs, and wakes the notification loop. */
@@ -79,7 +79,7 @@ export class PresenceNotifier {
   }
 
   /** Resolves to whether the actor has received a presence list that reflects all reports so far. */
-  told(): Promise<boolean> {
+  whenNotified(): Promise<boolean> {
     this.#isAwaited = true;
     this.#backoff?.end();
     return this.#rounds.latest;
@@ -88,8 +88,8 @@ export class PresenceNotifier {
   /** Called for each committed turn of the actor. An actor that is deleted and recreated needs the list again. */
   stored({ isDeleted, state, events }: Turn): void {
     if (!isDeleted && state === undefined && events === undefined) return;
-    if (isDeleted) this.#told = undefined;
-    if (this.#told === undefined) this.#idle.end();
+    if (isDeleted) this.#delivered = undefined;
+    if (this.#delivered === undefined) this.#idle.end();
     this.#noteExistence();
   }
 
@@ -101,11 +101,11 @@ export class PresenceNotifier {
       if (this.#isClosed) return;
       this.#isAwaited = false;
       try {
-        if (this.#tabs.nextEnd <= clock.now()) await this.#host.confirm();
+        if (this.#tabs.nextExpiry <= clock.now()) await this.#host.confirm();
         if (this.#isClosed) return;
         this.#tabs.expire(clock.now());
         this.#idle.end();
-        this.#idle = this.#untilNextEnd();
+        this.#idle = this.#delayUntilNextExpiry();
         this.#rounds.begin();
         await this.#update(this.#tabs.all.slice(0, PRESENCE_ENTRIES_MAX + 1));
         this.#rounds.end(true);
@@ -118,7 +118,7 @@ export class PresenceNotifier {
       }
       if (this.#isClosed) return;
       this.#pause = new Delay(clock, PRESENCE_GAP_MS);
-      if (failures > 0 && !this.#isAwaited) this.#backoff = new Delay(clock, backoffMs(failures, NOTICE_RETRY));
+      if (failures > 0 && !this.#isAwaited) this.#backoff = new Delay(clock, backoffMs(failures, NOTIFICATION_RETRY));
       await Promise.all([this.#pause.over, this.#backoff?.over]);
     }
   }
@@ -132,21 +132,21 @@ export class PresenceNotifier {
     this.#rounds.close();
   }
 
-  #untilNextEnd(): Delay {
+  #delayUntilNextExpiry(): Delay {
     const { clock } = this.#host;
-    return new Delay(clock, Math.max(0, this.#tabs.nextEnd - clock.now()));
+    return new Delay(clock, Math.max(0, this.#tabs.nextExpiry - clock.now()));
   }
 
   /** Stores and delivers a list. The record is deleted only after the actor has been told that the list is empty. */
   async #update(tabs: readonly Tab[]): Promise<void> {
     if (tabs.length > 0) await this.#save({ handler: this.#handler, tabs, hasExisted: this.#hasExisted });
-    await this.#tell(tabs);
+    await this.#notify(tabs);
     if (tabs.length > 0) return;
     await this.#save(undefined);
     this.#hasExisted = false;
   }
 
-  async #save(record: RoomRecord | undefined): Promise<void> {
+  async #save(record: PresenceRecord | undefined): Promise<void> {
     const text = record && JSON.stringify(record);
     if (text !== undefined && text === this.#saved) return;
     this.#saved = undefined;
@@ -154,18 +154,18 @@ export class PresenceNotifier {
     this.#saved = text;
   }
 
-  async #tell(tabs: readonly Tab[]): Promise<void> {
+  async #notify(tabs: readonly Tab[]): Promise<void> {
     const list = `[${tabs.map(({ text }) => text).join()}]`;
-    if (list === this.#told) return;
-    this.#told = list;
+    if (list === this.#delivered) return;
+    this.#delivered = list;
     const values: unknown[] = JSON.parse(list).slice(0, PRESENCE_ENTRIES_MAX);
-    const notice = { type: this.#handler, values, isComplete: values.length === tabs.length };
+    const notification = { type: this.#handler, values, isComplete: values.length === tabs.length };
     try {
-      await this.#host.send(markConditional(notice, (isStored) => this.#admits(isStored)));
+      await this.#host.send(markConditional(notification, (isStored) => this.#shouldDeliver(isStored)));
     } catch (error) {
       const isHandlerRemoved = tabs.length === 0 && error instanceof UnhandledMessageError;
       if (isRejection(error) || isHandlerRemoved) return;
-      this.#told = undefined;
+      this.#delivered = undefined;
       // Release the waiting calls: a broken presence handler or a held actor must not block their own replies.
       if (!isUndelivered(error)) this.#rounds.end(true);
       throw error;
@@ -173,10 +173,10 @@ export class PresenceNotifier {
   }
 
   /** Whether to deliver a notification. Checked at dequeue time, since an earlier message may delete the actor. */
-  #admits(isStored: boolean): boolean {
+  #shouldDeliver(isStored: boolean): boolean {
     if (isStored) this.#noteExistence();
     const isDeleted = !isStored && this.#hasExisted;
-    if (isDeleted) this.#told = undefined;
+    if (isDeleted) this.#delivered = undefined;
     return !isDeleted;
   }
 

@@ -13,16 +13,16 @@ import type { PresenceTracker } from "../host/features.ts";
 import { closedError } from "../host/living_actors.ts";
 import type { IndexStore } from "../index/index_store.ts";
 import { entityIdOf, keyOf, kindOf, type Turn } from "../store/turn.ts";
-import { NOTICE_RETRY } from "./limits.ts";
-import { PresenceNotifier, type RoomRecord } from "./presence_notifier.ts";
-import type { NoticeCheck, TabReport } from "./tabs.ts";
+import { NOTIFICATION_RETRY } from "./limits.ts";
+import { PresenceNotifier, type PresenceRecord } from "./presence_notifier.ts";
+import type { NotificationCheck, TabReport } from "./tabs.ts";
 
 /** Tells the actors of one shard which tabs are present, with a {@linkcode PresenceNotifier} for each that has any. */
 export class ShardPresence implements PresenceTracker {
   readonly #store: IndexStore;
   readonly #runtime: Runtime;
   /** The notifiers, by actor name (`kind/key`). */
-  readonly #rooms: Map<string, PresenceNotifier> = new Map();
+  readonly #notifiers: Map<string, PresenceNotifier> = new Map();
   /** For each kind, the load of its stored presence records. `#retries` has the timers that retry failed loads. */
   readonly #restored: Map<string, Promise<void>> = new Map();
   readonly #retries: Map<string, ClockTimer> = new Map();
@@ -40,7 +40,7 @@ export class ShardPresence implements PresenceTracker {
     this.#restored.set(kind.name, restored);
     restored.catch(() => {
       if (this.#isClosed) return;
-      this.#retries.set(kind.name, this.#runtime.timers.schedule(NOTICE_RETRY.minMs, () => this.host(kind)));
+      this.#retries.set(kind.name, this.#runtime.timers.schedule(NOTIFICATION_RETRY.minMs, () => this.host(kind)));
       this.#closeWithSystem();
     });
   }
@@ -49,29 +49,29 @@ export class ShardPresence implements PresenceTracker {
   async report(entityId: string, report: TabReport): Promise<string | undefined> {
     await this.#restored.get(kindOf(entityId));
     if (this.#isClosed) throw closedError(entityId, "its shard is closing");
-    if (!this.#rooms.has(entityId) && report.tabs.length > 0) {
+    if (!this.#notifiers.has(entityId) && report.tabs.length > 0) {
       this.#open(entityId, { handler: report.handler, tabs: [], hasExisted: false });
     }
-    const room = this.#rooms.get(entityId);
-    room?.report(report);
-    return room?.id;
+    const notifier = this.#notifiers.get(entityId);
+    notifier?.report(report);
+    return notifier?.id;
   }
 
   /** Resolves to whether the actor has been notified of the reports that the notifier `id` received. */
-  async check(entityId: string, { room: id }: NoticeCheck): Promise<boolean> {
-    const room = this.#rooms.get(entityId);
-    return room?.id === id && await room.told();
+  async check(entityId: string, { room: id }: NotificationCheck): Promise<boolean> {
+    const notifier = this.#notifiers.get(entityId);
+    return notifier?.id === id && await notifier.whenNotified();
   }
 
   stored(turn: Turn): void {
-    if (this.#rooms.size > 0) this.#rooms.get(turn.entityId)?.stored(turn);
+    if (this.#notifiers.size > 0) this.#notifiers.get(turn.entityId)?.stored(turn);
   }
 
   close(): void {
     this.#isClosed = true;
     this.#shutdown?.[Symbol.dispose]();
     for (const retry of this.#retries.values()) retry.cancel();
-    for (const room of this.#rooms.values()) room.close();
+    for (const notifier of this.#notifiers.values()) notifier.close();
   }
 
   /** Closes this tracker when the actor system shuts down, so that its timers do not keep the process alive. */
@@ -86,12 +86,12 @@ export class ShardPresence implements PresenceTracker {
     for (const [key, text] of records) this.#open(entityIdOf(kind, key), JSON.parse(text));
   }
 
-  #open(entityId: string, record: RoomRecord): void {
+  #open(entityId: string, record: PresenceRecord): void {
     this.#closeWithSystem();
     if (this.#isClosed) return;
     const store = this.#store;
     const { timers, reports } = this.#runtime;
-    const room = new PresenceNotifier({
+    const notifier = new PresenceNotifier({
       clock: timers,
       confirm: () => store.commit(),
       save: (text) => store.commit(store.writes().presence(kindOf(entityId), keyOf(entityId), text)),
@@ -100,9 +100,9 @@ export class ShardPresence implements PresenceTracker {
         const message = `Cannot tell /${entityId} who is present, and will try again: ${textOf(error)}`;
         reports.log({ level: "error", code: "presence-failed", subject: kindOf(entityId), message, error });
       },
-      emptied: () => this.#rooms.delete(entityId),
+      emptied: () => this.#notifiers.delete(entityId),
     }, record);
-    this.#rooms.set(entityId, room);
-    room.run().catch(ignore("It reports its own failures"));
+    this.#notifiers.set(entityId, notifier);
+    notifier.run().catch(ignore("It reports its own failures"));
   }
 }

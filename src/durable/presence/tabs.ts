@@ -34,17 +34,17 @@ export function isTabReport(operation: Operation): operation is TabReport {
 }
 
 /** Asks whether the actor has been notified of all presence reports so far. The reply waits for the notification. */
-export interface NoticeCheck {
+export interface NotificationCheck {
   readonly name: "attendance.check";
   /** The notifier id that a report returned. If the notifier has changed since, the report may have been lost. */
   readonly room: string;
 }
 
-export function isNoticeCheck(operation: Operation): operation is NoticeCheck {
+export function isNotificationCheck(operation: Operation): operation is NotificationCheck {
   return operation.name === "attendance.check";
 }
 
-interface Visit {
+interface TrackedTab {
   tab: Tab;
   /** Whether the tab's gateway has stopped listing it. */
   isClosed: boolean;
@@ -55,43 +55,43 @@ interface Visit {
 
 /** The tabs that are present at one actor, in arrival order. Each is kept for a grace period to reconnect. */
 export class PresentTabs {
-  #visits: Visit[];
+  #tracked: TrackedTab[];
 
   /** Tabs that a previous owner has stored start with a full expiry period. */
   constructor(stored: readonly Tab[], now: number) {
-    this.#visits = stored.map((tab) => visitOf(tab, now));
+    this.#tracked = stored.map((tab) => trackTab(tab, now));
   }
 
   get all(): Tab[] {
-    return this.#visits.map(({ tab }) => tab);
+    return this.#tracked.map(({ tab }) => tab);
   }
 
   /** The earliest time at which a tab expires unless it is reported again; `Infinity` if there are no tabs. */
-  get nextEnd(): number {
-    return this.#visits.reduce((first, { endsAt }) => Math.min(first, endsAt), Infinity);
+  get nextExpiry(): number {
+    return this.#tracked.reduce((first, { endsAt }) => Math.min(first, endsAt), Infinity);
   }
 
   /** Merges a gateway's report: refreshes or adds the listed tabs, and marks its other tabs as closed. */
   report({ gateway, tabs }: TabReport, now: number): void {
     const unmatched = new Map(tabs.map((tab) => [tab.id, tab]));
-    for (const visit of this.#visits) {
-      const tab = unmatched.get(visit.tab.id);
-      unmatched.delete(visit.tab.id);
-      const isOwn = visit.tab.gateway === gateway;
+    for (const tracked of this.#tracked) {
+      const tab = unmatched.get(tracked.tab.id);
+      unmatched.delete(tracked.tab.id);
+      const isOwn = tracked.tab.gateway === gateway;
       if (tab !== undefined) {
         // A gateway may still list a connection that its client has replaced.
-        if (isOwn || visit.isClosed || tab.since >= visit.tab.since) Object.assign(visit, visitOf(tab, now));
-      } else if (isOwn && !visit.isClosed) {
-        visit.isClosed = true;
-        visit.endsAt = now + CLOSED_TAB_MS;
+        if (isOwn || tracked.isClosed || tab.since >= tracked.tab.since) Object.assign(tracked, trackTab(tab, now));
+      } else if (isOwn && !tracked.isClosed) {
+        tracked.isClosed = true;
+        tracked.endsAt = now + CLOSED_TAB_MS;
       }
     }
     // Match new tabs to closed ones by value, because a reloaded page returns with another id and the same value.
-    const closed = Map.groupBy(this.#visits.filter(({ isClosed }) => isClosed), ({ tab }) => tab.text);
+    const closed = Map.groupBy(this.#tracked.filter(({ isClosed }) => isClosed), ({ tab }) => tab.text);
     for (const tab of unmatched.values()) {
       const reloaded = closed.get(tab.text)?.shift();
-      if (reloaded === undefined) this.#visits.push(visitOf(tab, now));
-      else Object.assign(reloaded, visitOf(tab, now));
+      if (reloaded === undefined) this.#tracked.push(trackTab(tab, now));
+      else Object.assign(reloaded, trackTab(tab, now));
     }
   }
 
@@ -100,15 +100,15 @@ export class PresentTabs {
    * nothing, and the expiry of open tabs is extended once.
    */
   expire(now: number): void {
-    for (const visit of this.#visits) {
-      if (visit.isClosed || visit.isExtended || now - visit.endsAt < LATE_EXPIRY_MS) continue;
-      visit.isExtended = true;
-      visit.endsAt = now + UNREPORTED_TAB_MS;
+    for (const tracked of this.#tracked) {
+      if (tracked.isClosed || tracked.isExtended || now - tracked.endsAt < LATE_EXPIRY_MS) continue;
+      tracked.isExtended = true;
+      tracked.endsAt = now + UNREPORTED_TAB_MS;
     }
-    this.#visits = this.#visits.filter(({ endsAt }) => endsAt > now);
+    this.#tracked = this.#tracked.filter(({ endsAt }) => endsAt > now);
   }
 }
 
-function visitOf(tab: Tab, now: number): Visit {
+function trackTab(tab: Tab, now: number): TrackedTab {
   return { tab, isClosed: false, isExtended: false, endsAt: now + UNREPORTED_TAB_MS };
 }

@@ -14,7 +14,7 @@ import {
   type FeedSubscription,
   type FeedSubscriptions,
   type PresenceSubscription,
-  type Start,
+  type SubscriptionStart,
 } from "../feed/feed_subscriptions.ts";
 import type { PresenceSink } from "../feed/presence.ts";
 import type { EventSink, Sink } from "../feed/reader.ts";
@@ -42,7 +42,7 @@ export class ForwardedFeeds implements FeedReaders {
     this.#forwarder.own.feeds.checkFollowable(kind, state);
   }
 
-  follow(kind: Kind, key: string, start: Start, sink: EventSink): EventSubscription {
+  follow(kind: Kind, key: string, start: SubscriptionStart, sink: EventSink): EventSubscription {
     checkStart(kind, start);
     let { after } = start;
     const lasting = new LastingSubscription(this.#forwarder, { kind, key, sink }, (feeds, ended) => {

@@ -18,7 +18,7 @@ Deno.test("a tab's presence ignores reports from all but its latest connection",
   ];
   for (const [now, users, from, endsAt] of steps) {
     tabs.report(reportOf(users, from), now);
-    assertEquals([now, tabs.all.length, tabs.nextEnd], [now, 1, endsAt]);
+    assertEquals([now, tabs.all.length, tabs.nextExpiry], [now, 1, endsAt]);
   }
 });
 
