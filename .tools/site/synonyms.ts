@@ -214,14 +214,16 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "start-many-jobs": "bulk enqueue, addBulk, insert_all, perform_bulk, batch trigger",
     "schedules": "pause schedule, trigger schedule",
   },
+  "reference/workflow_addresses": {
+    "addressresult": "job result, return value, waitUntilFinished, AsyncResult, workflow handle, attach",
+    "addressdelete": "remove job, delete workflow",
+  },
   "reference/workflows": {
     "retry-policy-and-backoff": "max attempts, max retries, automatic retry, autoretry, custom backoff, " +
       "exponential backoff, retry delay, job attempts, job retries, activity retry",
     "heartbeats-and-checkpoints": "activity heartbeat, iterable job, long-running activity",
     "shield": "non-cancellable, cancellation scope",
-    "addressresult": "job result, return value, waitUntilFinished, AsyncResult, workflow handle, attach",
     "log": "job logs, workflow logging",
-    "addressdelete": "remove job, delete workflow",
   },
   "sql/start_from_a_transaction": {
     "start-from-a-transaction": "transactional enqueue, transactional outbox",

@@ -101,7 +101,7 @@ Deno.test("the SQL of the manual runs, and its trigger starts a workflow for eac
 
 Deno.test("the recipe for many workers makes 1,024 shards, in which restored workflows go on", async () => {
   await using database = await newDatabase();
-  const page = await readText("examples/guide/reference/workflows.md");
+  const page = await readText("examples/guide/reference/workflow_hosting.md");
   const [, recipe] = /## Many workers[^]*?```ts ignore\n([^]*?)```/.exec(page)!;
   const program = `import postgres from "postgres";
     import { PostgresStore } from "@cinema/cinema/durable";
