@@ -23,8 +23,8 @@ export function runInAttempt<R>(attempt: AttemptScope, code: () => R): R {
 }
 
 /**
- * Returns the attempt whose code is running. On a runtime without async context it is unknown, so a step keeps its
- * permit while it awaits a workflow.
+ * Returns the attempt whose code is running. On a runtime without async context the attempt is unknown, so a step keeps
+ * its permit while it awaits a workflow.
  */
 export function enclosingAttempt(): AttemptScope | undefined {
   return running?.getStore();

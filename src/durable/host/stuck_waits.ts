@@ -1,7 +1,4 @@
-/**
- * Logs the waits of an exclusive kind that last. No timeout ends them, so the log has to say what they wait for.
- * @module
- */
+/** Logs the long waits of an exclusive kind. No timeout ends these waits, so the log has to name their cause. */
 
 import type { ClockTimer } from "../../base/clock.ts";
 import { scheduleInBackground } from "../../base/waiting/background_timer.ts";

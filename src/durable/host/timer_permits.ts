@@ -9,7 +9,7 @@ import { warn } from "../../base/log.ts";
 import { kindOf } from "../store/turn.ts";
 import { TIMERS_MAX } from "./limits.ts";
 
-/** How long throughput is measured once a timer has to wait. A burst of quick handlers is not worth a warning. */
+/** How long throughput is measured once a timer has to wait, so that a burst of quick handlers causes no warning. */
 const WATCH_MS = 5_000;
 
 /** Handlers are slow if they hold their permits for longer than this many ms on average. */
@@ -30,7 +30,10 @@ interface Party {
  */
 export class TimerPermits {
   readonly #permits: Semaphore = new Semaphore(TIMERS_MAX);
-  /** Each actor's group of timers that new ones can join. It closes once one is handled, so the permit is returned. */
+  /**
+   * Each actor's group of timers that new ones can join. A group closes once one of its timers is handled, so that the
+   * permit is eventually returned.
+   */
   readonly #open: Map<string, Party> = new Map();
   /** The actors that hold a permit now. Workflows are left out, because a backlog delays their timers on purpose. */
   readonly #holders: Set<string> = new Set();
