@@ -7,14 +7,14 @@ import type { ScheduleTimes } from "../../runtime/reporting/instrument.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { METRICS_WAIT_MS, PAGE_ROWS } from "../common/limits.ts";
-import type { EntitiesHome } from "../host/entities_home.ts";
+import type { EntityRouter } from "../host/entity_router.ts";
 import { SCHEDULES } from "../schedule/scheduler.ts";
 import { kindOf } from "../store/turn.ts";
 import type { EntitiesCore } from "./core.ts";
 import { SCHEDULES_MEASURED_MAX } from "./limits.ts";
 
 /** Returns the workflow kinds that have stored schedules. */
-export async function scheduledKinds(home: EntitiesHome): Promise<readonly string[]> {
+export async function scheduledKinds(home: EntityRouter): Promise<readonly string[]> {
   const kinds = new Set<string>();
   let after: string | undefined;
   while (true) {

@@ -35,22 +35,22 @@ export class BackfillScans {
   join(shard: Shard, visit: ScanningShard["visit"]): Promise<void> {
     const scanning = { ...Promise.withResolvers<void>(), shard, visit };
     this.#waiting.push(scanning);
-    if (!this.#isRunning) this.#next();
+    if (!this.#isRunning) this.#startNextScan();
     return scanning.promise;
   }
 
-  #next(): void {
+  #startNextScan(): void {
     const shards = this.#waiting.splice(0);
     this.#isRunning = shards.length > 0;
     if (!this.#isRunning) return;
-    this.#pass(new Set(shards)).then(
+    this.#scanOnce(new Set(shards)).then(
       () => shards.forEach(({ resolve }) => resolve()),
       (error) => shards.forEach(({ reject }) => reject(error)),
-    ).then(() => this.#next());
+    ).then(() => this.#startNextScan());
   }
 
   /** Scans all keys once for the given shards. A shard whose `visit` fails is removed from the set. */
-  async #pass(shards: Set<ScanningShard>): Promise<void> {
+  async #scanOnce(shards: Set<ScanningShard>): Promise<void> {
     let after: string | undefined;
     do {
       const open = shards.values().find(({ shard }) => shard.isOpen);

@@ -13,8 +13,8 @@ export interface PendingTell extends Pending<TellRow> {
   /** Whether an earlier delivery may have been committed by the receiver. */
   isInDoubt: boolean;
   /** The previous and next tells in the queue's linked list. */
-  before: PendingTell | undefined;
-  behind: PendingTell | undefined;
+  previous: PendingTell | undefined;
+  next: PendingTell | undefined;
 }
 
 /**
@@ -35,7 +35,7 @@ export class TellQueue {
   /** The first delivery failure since sending was suspended. */
   failure: { readonly tell: PendingTell; readonly error: unknown } | undefined;
   /** Ends the queue's backoff early. It is set only during a backoff. */
-  hurry: (() => void) | undefined;
+  retryNow: (() => void) | undefined;
   /** Resolves when a tell is removed from the queue, and rejects when the queue backs off. */
   moved: PromiseWithResolvers<void> | undefined;
   #last: PendingTell | undefined;
@@ -55,24 +55,24 @@ export class TellQueue {
   add(tell: PendingTell): void {
     this.size++;
     this.#length += tell.row.text.length;
-    tell.before = this.#last;
+    tell.previous = this.#last;
     if (this.#last === undefined) this.first = tell;
-    else this.#last.behind = tell;
+    else this.#last.next = tell;
     this.#last = tell;
     this.unsent ??= tell;
   }
 
   /** Removes a tell from any position in the queue. */
   remove(tell: PendingTell): void {
-    const { before, behind } = tell;
+    const { previous, next } = tell;
     this.size--;
     this.#length -= tell.row.text.length;
-    if (before === undefined) this.first = behind;
-    else before.behind = behind;
-    if (behind === undefined) this.#last = before;
-    else behind.before = before;
-    if (this.unsent === tell) this.unsent = behind;
-    tell.before = tell.behind = undefined;
+    if (previous === undefined) this.first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    if (this.unsent === tell) this.unsent = next;
+    tell.previous = tell.next = undefined;
     this.moved?.resolve();
     this.moved = undefined;
   }
@@ -80,7 +80,7 @@ export class TellQueue {
   /** Whether the queue has a tell that was sent before `time`, and whose handler has not failed. */
   hasEarlier(time: number): boolean {
     let tell = this.first;
-    while (tell !== undefined && tell.handlerFailures > 0) tell = tell.behind;
+    while (tell !== undefined && tell.handlerFailures > 0) tell = tell.next;
     return tell !== undefined && (tell.row.at ?? 0) < time;
   }
 }

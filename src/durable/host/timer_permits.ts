@@ -19,7 +19,7 @@ const SLOW_MS = 1_000;
 const WARNING_GAP_MS = 600_000;
 
 /** The timers of one actor that share a permit. */
-interface Party {
+interface TimerGroup {
   readonly queued: Promise<void> | undefined;
   size: number;
 }
@@ -34,12 +34,12 @@ export class TimerPermits {
    * Each actor's group of timers that new ones can join. A group closes once one of its timers is handled, so that the
    * permit is eventually returned.
    */
-  readonly #open: Map<string, Party> = new Map();
+  readonly #openGroups: Map<string, TimerGroup> = new Map();
   /** The actors that hold a permit now. Workflows are left out, because a backlog delays their timers on purpose. */
   readonly #holders: Set<string> = new Set();
   readonly #clock: Clock;
   #released = 0;
-  #watch: ClockTimer | undefined;
+  #throughputTimer: ClockTimer | undefined;
   #warnedAt = -Infinity;
 
   constructor(clock: Clock) {
@@ -48,19 +48,19 @@ export class TimerPermits {
 
   /** Delivers a timer once its actor has a permit. */
   async run(entityId: string, isWorkflow: boolean, deliver: () => Promise<void>): Promise<void> {
-    let party = this.#open.get(entityId);
-    if (party === undefined) this.#open.set(entityId, party = { queued: this.#permits.acquire(), size: 0 });
-    party.size++;
-    if (party.queued !== undefined) {
-      this.#watchPace();
-      await party.queued;
+    let group = this.#openGroups.get(entityId);
+    if (group === undefined) this.#openGroups.set(entityId, group = { queued: this.#permits.acquire(), size: 0 });
+    group.size++;
+    if (group.queued !== undefined) {
+      this.#checkThroughput();
+      await group.queued;
     }
     if (!isWorkflow) this.#holders.add(entityId);
     try {
       await deliver();
     } finally {
-      if (this.#open.get(entityId) === party) this.#open.delete(entityId);
-      if (--party.size === 0) this.#release(entityId);
+      if (this.#openGroups.get(entityId) === group) this.#openGroups.delete(entityId);
+      if (--group.size === 0) this.#release(entityId);
     }
   }
 
@@ -69,16 +69,16 @@ export class TimerPermits {
     this.#released++;
     this.#permits.release();
     if (this.#permits.size > 0) return;
-    this.#watch?.cancel();
-    this.#watch = undefined;
+    this.#throughputTimer?.cancel();
+    this.#throughputTimer = undefined;
   }
 
   /** Warns if timers are still waiting after `WATCH_MS`, and few permits were released in that time. */
-  #watchPace(): void {
-    if (this.#watch !== undefined || this.#clock.now() - this.#warnedAt < WARNING_GAP_MS) return;
+  #checkThroughput(): void {
+    if (this.#throughputTimer !== undefined || this.#clock.now() - this.#warnedAt < WARNING_GAP_MS) return;
     this.#released = 0;
-    this.#watch = this.#clock.schedule(WATCH_MS, () => {
-      this.#watch = undefined;
+    this.#throughputTimer = this.#clock.schedule(WATCH_MS, () => {
+      this.#throughputTimer = undefined;
       const isSlow = this.#released < TIMERS_MAX * WATCH_MS / SLOW_MS && this.#holders.size > TIMERS_MAX / 2;
       if (isSlow && this.#permits.waiting > 0) this.#warn();
     });

@@ -10,7 +10,7 @@ import type { Runtime } from "../../runtime/life/runtime.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { PresenceTracker } from "../host/features.ts";
-import { closedError } from "../host/living_actors.ts";
+import { closedError } from "../host/loaded_actors.ts";
 import type { IndexStore } from "../index/index_store.ts";
 import { entityIdOf, keyOf, kindOf, type Turn } from "../store/turn.ts";
 import { NOTIFICATION_RETRY } from "./limits.ts";

@@ -9,7 +9,7 @@
 
 import { waitAtMost } from "../../../base/waiting/delay.ts";
 import type { CarriedStates } from "../../host/carried_states.ts";
-import type { HomeContext } from "../../host/entities_home.ts";
+import type { RouterContext } from "../../host/entity_router.ts";
 import type { KeyLocks } from "../../host/key_locks.ts";
 import { PERIOD_POLL_MS } from "../limits.ts";
 import type { EndedKey, PageRequest, PeriodResponses, Successor } from "../protocol/period_requests.ts";
@@ -26,7 +26,7 @@ const LARGE_STATE_SENDS_MAX = 5;
 type StateOffer = "open" | "done" | "outdated";
 
 export interface ClosedPeriodOptions {
-  readonly context: HomeContext;
+  readonly context: RouterContext;
   readonly locks: KeyLocks;
   readonly states: CarriedStates | undefined;
   /** With a store, the epoch of the period's claim. */

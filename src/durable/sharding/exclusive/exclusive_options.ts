@@ -3,13 +3,13 @@
  * @module
  */
 
-import type { HomeContext } from "../../host/entities_home.ts";
+import type { RouterContext } from "../../host/entity_router.ts";
 import type { StoreAccess } from "../leases/stored.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import type { Peers } from "../protocol/peers.ts";
 
 export interface ExclusiveOptions {
-  readonly context: HomeContext;
+  readonly context: RouterContext;
   readonly peers: Peers;
   /** Undefined without a store. */
   readonly stored: StoreAccess | undefined;

@@ -4,14 +4,14 @@
  */
 
 import type { Hosting } from "../../host/features.ts";
-import type { HomeContext } from "../../host/entities_home.ts";
+import type { RouterContext } from "../../host/entity_router.ts";
 import type { InMemoryKind } from "../../host/in_memory_kind.ts";
 import type { StoreAccess } from "../leases/stored.ts";
 import type { Peers } from "../protocol/peers.ts";
 import type { ShardedKind } from "../routing/sharded_kind.ts";
 
 export interface BalancerOptions {
-  readonly context: HomeContext;
+  readonly context: RouterContext;
   readonly peers: Peers;
   /** Undefined without a store, in which case shards move to their assigned nodes immediately. */
   readonly stored: StoreAccess | undefined;

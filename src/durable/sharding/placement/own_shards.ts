@@ -20,13 +20,13 @@
 
 import type { SendOptions } from "../../../addr.ts";
 import type { Delay } from "../../../base/waiting/delay.ts";
-import type { LivingActors } from "../../host/living_actors.ts";
+import type { LoadedActors } from "../../host/loaded_actors.ts";
 import type { Operation } from "../../host/routes.ts";
 
 /** A shard whose actors run in this process. */
 export interface LocalShard {
   /** The actors of the shard. Reading this property wakes a dormant shard. */
-  readonly actors: LivingActors;
+  readonly actors: LoadedActors;
   /** Runs an internal operation, such as a workflow call or a feed request, on this shard. */
   operate(entityId: string, operation: Operation, options?: SendOptions): Promise<unknown>;
   /** Whether the actors of a lost shard forward their queued messages to the next owner, instead of handling them. */

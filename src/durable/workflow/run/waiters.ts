@@ -7,7 +7,7 @@ import type { Clock, ClockTimer } from "../../../base/clock.ts";
 import { onAbort } from "../../../base/waiting/abort_listeners.ts";
 import { NotStoredError } from "../../common/errors.ts";
 import { RETRY } from "../../common/limits.ts";
-import { closedError } from "../../host/living_actors.ts";
+import { closedError } from "../../host/loaded_actors.ts";
 
 /** Wakes a waiting caller with the awaited value, or without one to make it check again. */
 type Wake<T> = (found?: T) => void;

@@ -179,7 +179,7 @@ test("the end of an outage does not end a postponement", () => {
     row: TELL,
     failures: 1,
     handlerFailures: 0,
-    isSetAside: true,
+    usesRetryBudget: true,
     error,
   };
   retries.pause(pending, () => {});

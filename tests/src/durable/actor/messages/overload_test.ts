@@ -2,7 +2,7 @@ import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/asser
 import { ask, AskTimeoutError, MailboxFullError } from "../../../../../mod.ts";
 import { ASKS_MAX } from "../../../../../remote/limits.ts";
 import { STARTED_BY_SEND_MAX } from "../../../../../src/durable/actor/limits.ts";
-import { CROWD, CROWDED_IDLE_MS } from "../../../../../src/durable/host/limits.ts";
+import { LOADED_ACTORS_LIMIT, OVER_LIMIT_IDLE_MS } from "../../../../../src/durable/host/limits.ts";
 import { DurableMethodActor, entity, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
 import { REMOTE_ASKS_MAX } from "../../../../../src/durable/sharding/limits.ts";
 import { ManualClock, SeededRandom } from "../../../../../src/testing/mod.ts";
@@ -216,15 +216,15 @@ Deno.test("an async handler can tell more actors than the concurrency limit of d
 
 Deno.test("idle actors are unloaded early when the total across shards exceeds the limit", async () => {
   using stack = new DisposableStack();
-  stack.adopt({ ...CROWD }, (usual) => void Object.assign(CROWD, usual));
-  Object.assign(CROWD, { most: 20 });
+  stack.adopt({ ...LOADED_ACTORS_LIMIT }, (usual) => void Object.assign(LOADED_ACTORS_LIMIT, usual));
+  Object.assign(LOADED_ACTORS_LIMIT, { most: 20 });
   await using nodes = new Nodes(new MemoryStore({ shards: 8, forgets: false }));
   let loads = 0;
   const entities = await nodes.start("a", (at) => at.host(Workers, () => (loads++, new Worker(nodes.clock, []))));
   const loadsOfRound = async (): Promise<number> => {
     loads = 0;
     await nodes.run(Promise.all(upTo(40).map((id) => worker(entities, id).count({ id }))));
-    await nodes.clock.advance(3 * CROWDED_IDLE_MS);
+    await nodes.clock.advance(3 * OVER_LIMIT_IDLE_MS);
     return loads;
   };
   await loadsOfRound();

@@ -10,7 +10,7 @@ import { PAGE_ROWS } from "../common/limits.ts";
 import { compareText } from "../store/key_range.ts";
 import type { KeyRange } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
-import type { LivingActors } from "./living_actors.ts";
+import type { LoadedActors } from "./loaded_actors.ts";
 
 /** The number of keys that are sorted or listed between two yields to the event loop. */
 const KEYS_AT_A_TIME = 4_000;
@@ -19,7 +19,7 @@ const KEYS_AT_A_TIME = 4_000;
 const SCANS = 4;
 
 /** The actors of one shard, or a copy of their ids. */
-type ListedActors = Pick<LivingActors, "ids" | "isLoaded">;
+type ListedActors = Pick<LoadedActors, "ids" | "isLoaded">;
 
 /** Some actors of one shard, sorted. They are of one kind, so their ids have the order of their keys. */
 interface SortedRun {
@@ -30,7 +30,7 @@ interface SortedRun {
 }
 
 /** Yields the keys of a range, a page at a time. `shards` is called for each scan, because shards may move. */
-export async function* livingKeys(
+export async function* loadedKeys(
   shards: () => readonly ListedActors[],
   { prefix, after, limit }: KeyRange,
   clock: Clock,
