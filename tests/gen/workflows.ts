@@ -45,7 +45,7 @@ await import("../src/durable/workflow/history/names_test.ts");
 await import("../src/durable/workflow/history/open_test.ts");
 await import("../src/durable/workflow/history/refusal_test.ts");
 await import("../src/durable/workflow/history/retention_test.ts");
-await import("../src/durable/workflow/history/step_answers_test.ts");
+await import("../src/durable/workflow/history/step_idempotency_test.ts");
 await import("../src/durable/workflow/history/versions_test.ts");
 await import("../src/durable/workflow/index/failure_watch_test.ts");
 await import("../src/durable/workflow/journal/actor_cancels_test.ts");

@@ -115,7 +115,12 @@ async function holdOf(key: string, history: HistoryView, versions: Versions): Pr
   let stray: HeldError | undefined;
   const misplaced = (error: HeldError) => void (stray ??= error);
   const stored = { beginning: history, entries, summary: summaryOf(history), hasCodeEnded: hasCodeEnded(history) };
-  const replay = await replayHistory(versions, stored, { key, clock: systemClock, storeTime: unixMs, misplaced });
+  const replay = await replayHistory(versions, stored, {
+    key,
+    clock: systemClock,
+    storeTime: unixMs,
+    onIllegalCall: misplaced,
+  });
   for (const { command: { name }, undo } of replay.steps.values()) {
     if (undo === undefined && history.tries?.[taskKey(name, true)] !== undefined) return removedUndoError(name);
   }

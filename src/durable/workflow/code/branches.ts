@@ -12,14 +12,14 @@ import type { Warning } from "../api/warning.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import { asRejection, isFailure } from "../history/refusal.ts";
 import { BRANCHES_MAX } from "../limits.ts";
-import { Branch, type Completed, hasAsyncContext } from "./branch.ts";
+import { Branch, type CompletedStep, hasAsyncContext } from "./branch.ts";
 import { BranchGroup, type GroupCall, type GroupHost, type GroupOutcome } from "./branch_group.ts";
-import type { LeftoverCommands } from "./leftovers.ts";
-import type { Pending } from "./pending.ts";
+import type { UnawaitedCommands } from "./unawaited_commands.ts";
+import type { PendingCommand } from "./pending.ts";
 
 /** The execution that the branches belong to. */
 export interface BranchesHost {
-  readonly leftovers: LeftoverCommands;
+  readonly unawaited: UnawaitedCommands;
   /** Whether calls in this branch come after a cancel or a return, with no shield to allow them. */
   isLate(branch: Branch | undefined): boolean;
   /** Whether workflow code may run now. If not, it has awaited a non-workflow promise, and is put on hold. */
@@ -32,9 +32,9 @@ export interface BranchesHost {
   /** Puts the workflow on hold. */
   fail(reason: string, cause: unknown): void;
   /** Issues the step that undoes a completed one, unless there is nothing to undo. Returns whether it did. */
-  undo(step: Completed, branch: Branch, ended: () => void): boolean;
+  undo(step: CompletedStep, branch: Branch, ended: () => void): boolean;
   /** Treats a command that outlives its shield like one that is pending when the workflow function returns. */
-  leave(command: Pending): void;
+  leave(command: PendingCommand): void;
 }
 
 const TOO_MANY = `its code runs more than ${BRANCHES_MAX} functions of map() and race() at once: ` +
@@ -63,16 +63,16 @@ export class Branches implements GroupHost {
   /** The unfinished `race` and `map` calls, outermost first. */
   readonly #groups: Set<BranchGroup> = new Set();
   /** The `race` and `map` calls to re-examine when the code next blocks. */
-  readonly #woken: Set<BranchGroup> = new Set();
+  readonly #changedGroups: Set<BranchGroup> = new Set();
   /** The shields that have ended after a cancel or a return, since the code last blocked. */
-  #lifted: Branch[] = [];
+  #endedShields: Branch[] = [];
   /** The number of running shields. `#running` counts the branches of `race` and `map`. */
-  #shields = 0;
-  #running = 0;
+  #shieldCount = 0;
+  #branchCount = 0;
   /** The steps already undone. Nested losing branches list the same step, which must be undone only once. */
   readonly #undone: Set<string> = new Set();
   /** The rejections that shields have thrown, until they are reported. */
-  readonly #shieldRefusals: WeakSet<object> = new WeakSet();
+  readonly #shieldRejections: WeakSet<object> = new WeakSet();
 
   /** @throws {TypeError} If the runtime cannot tell one branch from another. */
   constructor(host: BranchesHost) {
@@ -89,7 +89,7 @@ export class Branches implements GroupHost {
 
   /** Whether the function of a shield is running. */
   get isShielded(): boolean {
-    return this.#shields > 0;
+    return this.#shieldCount > 0;
   }
 
   /** Runs the functions of a `race` or a `map`. */
@@ -103,17 +103,17 @@ export class Branches implements GroupHost {
   /** Runs a function that is protected from outside cancellation. */
   shield(run: () => unknown): Promise<unknown> {
     const branch = new Branch(this, this.current);
-    this.#shields++;
+    this.#shieldCount++;
     return branch.run(async () => {
       try {
         return await run();
       } catch (error) {
-        if (asRejection(error) !== undefined) this.#shieldRefusals.add(error as object);
+        if (asRejection(error) !== undefined) this.#shieldRejections.add(error as object);
         throw error;
       } finally {
-        this.#shields--;
+        this.#shieldCount--;
         branch.end();
-        if (this.#host.isLate(branch)) this.#lifted.push(branch);
+        if (this.#host.isLate(branch)) this.#endedShields.push(branch);
       }
     });
   }
@@ -130,20 +130,22 @@ export class Branches implements GroupHost {
 
   /** Cancels losing branches, and work that has outlived its shield. Called when the code blocks. */
   cancelUnneeded(): void {
-    for (const shield of this.#lifted.splice(0)) {
+    for (const shield of this.#endedShields.splice(0)) {
       for (const group of shield.groups) this.#leave(group);
       for (const command of shield.commands) if (this.#host.isLate(command.branch)) this.#host.leave(command);
     }
-    for (const group of this.#woken) {
+    for (const group of this.#changedGroups) {
       if (group.uncancelled.length === 0) continue;
-      this.#cancelLosers(group, this.#host.leftovers.errorOfLosers(group.name), "none");
+      this.#cancelLosers(group, this.#host.unawaited.errorOfLosers(group.name), "none");
     }
   }
 
   /** Starts the next undo of each `race` or `map` whose losers have cleaned up. Returns those with none left. */
   takeFinished(): BranchGroup[] {
-    const finished = [...this.#woken].filter((group) => this.#groups.has(group) && !group.isBusy && !this.#undo(group));
-    this.#woken.clear();
+    const finished = [...this.#changedGroups].filter((group) =>
+      this.#groups.has(group) && !group.isBusy && !this.#undo(group)
+    );
+    this.#changedGroups.clear();
     for (const { kind, name, parent, wastedMessages, hasForeignLoser } of finished) {
       if (kind !== "race" || this.#host.isLate(parent)) continue;
       if (hasForeignLoser) this.#host.warn(foreignLoserWarning(name));
@@ -155,7 +157,7 @@ export class Branches implements GroupHost {
   /** Swallows an error from cancelled or finished code, but warns if it is a `Rejection` from a `shield`. */
   discard(error: unknown): void {
     for (const cause of causesOf(error)) {
-      if (!this.#shieldRefusals.delete(cause as object)) continue;
+      if (!this.#shieldRejections.delete(cause as object)) continue;
       const text = `A shield() has thrown a Rejection in code that was cancelled or has ended, and nothing handles ` +
         `it: ${describe(cause)}. Its clean-up may be incomplete. Catch the Rejection, or throw another error in the ` +
         "step to have it retried";
@@ -168,13 +170,13 @@ export class Branches implements GroupHost {
 
   admit(parent: Branch | undefined): boolean {
     if (this.#host.isLate(parent) || this.#host.hasFailed()) return false;
-    if (++this.#running <= BRANCHES_MAX) return true;
+    if (++this.#branchCount <= BRANCHES_MAX) return true;
     this.#host.fail(TOO_MANY, undefined);
     return false;
   }
 
   release(count: number): void {
-    this.#running -= count;
+    this.#branchCount -= count;
   }
 
   accepts({ kind }: BranchGroup, outcome: GroupOutcome): boolean {
@@ -190,7 +192,7 @@ export class Branches implements GroupHost {
   }
 
   wake(group: BranchGroup): void {
-    this.#woken.add(group);
+    this.#changedGroups.add(group);
   }
 
   forget(group: BranchGroup): void {
@@ -201,7 +203,7 @@ export class Branches implements GroupHost {
   #leave(group: BranchGroup): void {
     if (!this.#host.isLate(group.parent)) return;
     const isIdle = group.uncancelled.every(({ commands }) => commands.every(({ kind }) => kind === "receive"));
-    this.#abort(group, this.#host.leftovers.errorAtReturn(isIdle ? undefined : group.name), "none");
+    this.#abort(group, this.#host.unawaited.errorAtReturn(isIdle ? undefined : group.name), "none");
   }
 
   #abort(group: BranchGroup, error: Error, retries: Retries): void {
@@ -215,7 +217,7 @@ export class Branches implements GroupHost {
     group.cancelLosers(error);
     for (const loser of losers) {
       for (const command of loser.commands) {
-        if (this.#host.isLate(command.branch)) this.#host.leftovers.lose(command, error, retries);
+        if (this.#host.isLate(command.branch)) this.#host.unawaited.cancelInLoser(command, error, retries);
       }
       for (const inner of loser.groups) this.#abort(inner, error, retries);
     }

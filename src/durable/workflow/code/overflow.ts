@@ -10,7 +10,7 @@ import { HeldError } from "../api/errors.ts";
 import { type Entry, lengthOfEntry } from "../history/commands.ts";
 
 /** The size from which entries are measured exactly. `lengthOfEntry` underestimates child calls and escaped text. */
-const EXACT_FROM = VALUE_LENGTH_MAX / 4;
+const EXACT_LENGTH_MIN = VALUE_LENGTH_MAX / 4;
 
 /**
  * The promise for all further commands of code that cannot continue. It never settles, so it need not keep the handlers
@@ -25,7 +25,9 @@ export function stuckPromise(): Promise<never> {
 export function tooLarge(entries: readonly Entry[]): HeldError | undefined {
   let length = 0;
   for (const entry of entries) length += lengthOfEntry(entry);
-  if (length <= VALUE_LENGTH_MAX && (length < EXACT_FROM || exactLength(entries) <= VALUE_LENGTH_MAX)) return undefined;
+  if (length <= VALUE_LENGTH_MAX && (length < EXACT_LENGTH_MIN || exactLength(entries) <= VALUE_LENGTH_MAX)) {
+    return undefined;
+  }
   return overflowError(entries.filter((entry) => "asked" in entry).length);
 }
 

@@ -6,7 +6,7 @@
 import type { LogRecord } from "../../../base/log_record.ts";
 import type { Warning } from "../api/warning.ts";
 import type { StepResult, TicketReply } from "../history/commands.ts";
-import { combined, type LabelChanges } from "../history/labels.ts";
+import { type LabelChanges, mergeLabelChanges } from "../history/labels.ts";
 
 /** A call of the context's `log`. */
 export type LogLine = Pick<LogRecord, "level" | "message" | "fields">;
@@ -35,7 +35,7 @@ export class SideOutputs {
 
   /** Notes a call of `show` or `tag`. */
   label(changes: LabelChanges): void {
-    this.#labels = combined(this.#labels, changes);
+    this.#labels = mergeLabelChanges(this.#labels, changes);
   }
 
   /** Queues a warning, unless one with the same topic is already queued. */
@@ -45,7 +45,7 @@ export class SideOutputs {
   }
 
   /** Discards the replies and one-off warnings that a replay has reproduced, since they were already sent. */
-  forgetRepeated(): void {
+  discardReplayed(): void {
     this.#replies = undefined;
     this.#warnings &&= this.#warnings.filter(({ isAboutCode }) => isAboutCode);
   }

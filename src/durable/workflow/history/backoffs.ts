@@ -11,18 +11,18 @@ import { Heap } from "../../../base/data/heap.ts";
 export type Backoffs = Record<string, number>;
 
 /** A min-heap with lazy deletion: a removed time stays in both heaps until it is the earliest. */
-interface Index {
+interface BackoffIndex {
   readonly added: Heap<number>;
   readonly removed: Heap<number>;
 }
 
-const indexes: WeakMap<Backoffs, Index> = new WeakMap();
+const indexes: WeakMap<Backoffs, BackoffIndex> = new WeakMap();
 
 function isEarlier(a: number, b: number): boolean {
   return a < b;
 }
 
-function indexOf(backoffs: Backoffs): Index {
+function indexOf(backoffs: Backoffs): BackoffIndex {
   let index = indexes.get(backoffs);
   if (index !== undefined) return index;
   indexes.set(backoffs, index = { added: new Heap(isEarlier), removed: new Heap(isEarlier) });

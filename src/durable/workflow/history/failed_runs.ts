@@ -8,14 +8,18 @@ import { optional } from "../../common/optional.ts";
 import { FAILED_RUNS } from "../limits.ts";
 import type { FailedRun } from "./history.ts";
 import { causeOfEnd, type HistoryView, isDropped, outcomeOf } from "./lifecycle.ts";
-import { textOfRefusal } from "./refusal.ts";
+import { textOfRejection } from "./refusal.ts";
 
 /** What to keep of a run that has ended; undefined unless it has failed or timed out under the option `rerun`. */
 export function failedRunOf(history: HistoryView): FailedRun | undefined {
   const cause = causeOfEnd(history, isDropped(history));
   if (!history.mayRerun || cause === "done" || cause === "cancelled") return undefined;
   const refusal = outcomeOf(history)!.refusal!;
-  const failure = { endedAt: history.endedAt!, error: textOfRefusal(refusal), ...optional("failedStep", refusal.step) };
+  const failure = {
+    endedAt: history.endedAt!,
+    error: textOfRejection(refusal),
+    ...optional("failedStep", refusal.step),
+  };
   const whole = { ...failure, input: history.input, messages: receivedBy(history) };
   return lengthOf([whole]) <= FAILED_RUNS.length ? whole : failure;
 }

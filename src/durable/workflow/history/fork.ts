@@ -7,8 +7,8 @@
 import { Rejection } from "../../../errors/errors.ts";
 import { randomUuid } from "../../../base/random.ts";
 import { type Command, COMMANDS, type Entry, hasUndo, isNotBegun, lengthOfEntry, pageEnd } from "./commands.ts";
-import { besideFailed } from "./fork_siblings.ts";
-import { type HistoryView, isUnderWay, phaseOf, ruleOf } from "./lifecycle.ts";
+import { siblingsOfFailed } from "./fork_siblings.ts";
+import { endingFlagsOf, type HistoryView, isUnderWay, phaseOf } from "./lifecycle.ts";
 import { numbered, shownName, storedName, waitLabel } from "./names.ts";
 import { wasForgotten } from "./retention.ts";
 import { taskKey } from "./attempt_record.ts";
@@ -77,15 +77,15 @@ export function forkPage(key: string, history: HistoryView, from: string | undef
   const { all, position, heard, repeated } = copied;
   const to = pageEnd<Entry>(all, after, (entry) => lengthOfEntry(entry) + key.length);
   const entries = all.slice(after, to).map((entry) => withNewId(copyOf(entry, key), repeated));
-  const undoable = after === 0 ? keptCommands(copied).find(hasUndo)?.name : undefined;
+  const undoable = after === 0 ? inheritedCommands(copied).find(hasUndo)?.name : undefined;
   const isStep = (entry: Entry) => "asked" in entry && "id" in entry.asked;
   const admitted = repeated.size === 0 ? undefined : all.slice(0, position).filter(isStep).length;
-  const isStrict = from === undefined ? undefined : ruleOf(history).isStrict;
+  const isStrict = from === undefined ? undefined : endingFlagsOf(history).isStrict;
   const owner = forks?.find(({ state, undoable }) => state === "made" && undoable !== undefined)?.to;
   return { after, total: all.length, entries, heard, admitted, input, scheduledAt, isStrict, endedAt, undoable, owner };
 }
 
-const NOTHING: Copied = { all: [], position: 0, heard: 0, repeated: new Set(), unkept: [] };
+const NOTHING: CopiedHistory = { all: [], position: 0, heard: 0, repeated: new Set(), unkept: [] };
 
 /** A transaction always gets a new id, because an earlier fork to the same key may have left its commit record. */
 function withNewId(entry: Entry, repeated: ReadonlySet<string>): Entry {
@@ -132,7 +132,7 @@ export function refuseFork(why: string): never {
 }
 
 /** What a fork takes from its original. */
-export interface Copied {
+export interface CopiedHistory {
   readonly all: Entry[];
   /** The index of the command from which the fork runs. */
   readonly position: number;
@@ -149,14 +149,14 @@ export interface Copied {
  * must not run again. Waits that were pending start over. If the command has no result, the fork also keeps what has
  * succeeded beside it; see `besideFailed`.
  */
-export function copiedBefore(history: HistoryView, from: string): Copied {
+export function copiedBefore(history: HistoryView, from: string): CopiedHistory {
   if (wasForgotten(history)) {
     refuseFork("its history was removed. Without from, a fork starts over with the same input");
   }
   const { entries } = history;
   const position = positionOf(entries, from);
   const undone = undoneIn(history, position);
-  const { end: heard, repeated, unkept } = besideFailed(entries, position, undone);
+  const { end: heard, repeated, unkept } = siblingsOfFailed(entries, position, undone);
   const all = entries.slice(0, heard);
   /** Whether each pending command is a step. */
   const pending = new Map<string, boolean>();
@@ -175,7 +175,7 @@ export function copiedBefore(history: HistoryView, from: string): Copied {
     if (!isStep) refuseFork(`"${shownName(name)}" has no result to copy: fork from that`);
   }
   const copied = { all, position, heard, repeated, unkept };
-  const gone = keptCommands(copied).find(({ name }) => undone.has(name));
+  const gone = inheritedCommands(copied).find(({ name }) => undone.has(name));
   if (gone !== undefined) {
     refuseFork(`"${gone.name}" was undone, or its undo had begun, so its effect may be gone: fork from that step`);
   }
@@ -202,7 +202,7 @@ function undoneIn({ undone, entries, log }: HistoryView, position: number): Set<
 }
 
 /** The copied commands that now belong to the fork: those that it does not repeat, and that were not refused. */
-function keptCommands({ all, repeated }: Copied): Command[] {
+function inheritedCommands({ all, repeated }: CopiedHistory): Command[] {
   const refused = new Set(
     all.flatMap((entry) => "settled" in entry && entry.settled.refusal ? entry.settled.name : []),
   );

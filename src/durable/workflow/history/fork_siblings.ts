@@ -22,7 +22,7 @@ export interface Siblings {
  * ends at the first outcome that may differ in the fork: that of a wait, a failure or an undone step. The copy extends
  * to the last successful command, and is empty if the command at `position` has a result.
  */
-export function besideFailed(entries: readonly Entry[], position: number, undone: ReadonlySet<string>): Siblings {
+export function siblingsOfFailed(entries: readonly Entry[], position: number, undone: ReadonlySet<string>): Siblings {
   const results = new Set<string>();
   const waits = new Set<string>();
   const notBegun = new Set<string>();
@@ -31,7 +31,7 @@ export function besideFailed(entries: readonly Entry[], position: number, undone
     if ("settled" in entry && isNotBegun(entry.settled)) notBegun.add(entry.settled.name);
     if ("asked" in entry && !COMMANDS[entry.asked.kind].delaysEnd) waits.add(entry.asked.name);
   }
-  const stands = (name: string) => results.has(name) && !waits.has(name) && !undone.has(name);
+  const hasValidResult = (name: string) => results.has(name) && !waits.has(name) && !undone.has(name);
   const { name: from } = (entries[position] as { asked: Command }).asked;
   const failed: { name: string; at: number }[] = [];
   const unkept: string[] = [];
@@ -40,10 +40,10 @@ export function besideFailed(entries: readonly Entry[], position: number, undone
   let hasFailedChild = false;
   for (let at = position; at < entries.length && !results.has(from) && !waits.has(from); at++) {
     const entry = entries[at]!;
-    if ("cancelled" in entry || ("settled" in entry && !stands(entry.settled.name))) break;
+    if ("cancelled" in entry || ("settled" in entry && !hasValidResult(entry.settled.name))) break;
     if (!("asked" in entry) || waits.has(entry.asked.name)) continue;
     const { kind, name } = entry.asked;
-    if (!stands(name)) {
+    if (!hasValidResult(name)) {
       failed.push({ name, at });
       hasFailedChild ||= kind !== "step";
       // A child without a result may have completed steps that have no undo.
@@ -55,7 +55,7 @@ export function besideFailed(entries: readonly Entry[], position: number, undone
 }
 
 /** The warning that a fork from `from` repeats concurrent commands which had succeeded or started. */
-export function unkeptWarning(from: string, [first, ...others]: readonly string[]): Warning {
+export function repeatedSiblingsWarning(from: string, [first, ...others]: readonly string[]): Warning {
   const names = others.length === 0 ? `"${first}"` : `"${first}" and ${others.length} more`;
   return {
     text: `A fork from "${from}" repeats ${names}, which succeeded or had begun beside it. A child without a ` +

@@ -29,7 +29,7 @@ export interface LabelChanges {
  *
  * @throws {TypeError | RangeError} If the value cannot be stored, or is too large.
  */
-export function showing(value: unknown): LabelChanges {
+export function showChanges(value: unknown): LabelChanges {
   const shown = encode(value, "the argument of show()") ?? "";
   if (shown.length <= SHOWN_LENGTH_MAX) return { shown };
   throw new RangeError(`Cannot show ${shown.length} characters: the limit is ${SHOWN_LENGTH_MAX}`);
@@ -40,7 +40,7 @@ export function showing(value: unknown): LabelChanges {
  *
  * @throws {TypeError | RangeError} If a name or a value is invalid.
  */
-export function tagging(tags: Readonly<Record<string, string | undefined>>): LabelChanges {
+export function tagChanges(tags: Readonly<Record<string, string | undefined>>): LabelChanges {
   if (Object.prototype.toString.call(tags) !== "[object Object]") {
     throw new TypeError('Cannot tag the workflow: pass an object, as in tag({ customer: "ada" })');
   }
@@ -58,7 +58,7 @@ export function firstTags(tagsOf: () => Readonly<Record<string, string | undefin
   try {
     const given = tagsOf();
     if (given instanceof Promise) given.catch(ignore("The promise itself is refused"));
-    const labels = changed({}, tagging(given));
+    const labels = applyLabelChanges({}, tagChanges(given));
     return tooManyTags(labels) ?? labels?.tags ?? {};
   } catch (error) {
     return new HeldError("the tags function of its kind has failed", error);
@@ -81,13 +81,13 @@ function checkText(text: unknown, what: string, lengthMax: number): void {
 }
 
 /** Merges two patches. The second takes precedence. */
-export function combined(first: LabelChanges | undefined, second: LabelChanges): LabelChanges {
+export function mergeLabelChanges(first: LabelChanges | undefined, second: LabelChanges): LabelChanges {
   const tags = second.tags && new Map([...first?.tags ?? [], ...second.tags]);
   return { shown: second.shown ?? first?.shown, tags: tags ?? first?.tags };
 }
 
 /** The labels after the changes; undefined if they are the same. */
-export function changed(stored: Labels, changes: LabelChanges | undefined): Labels | undefined {
+export function applyLabelChanges(stored: Labels, changes: LabelChanges | undefined): Labels | undefined {
   if (changes === undefined) return undefined;
   const shown = (changes.shown ?? stored.shown) || undefined;
   const tags = new Map(Object.entries(stored.tags ?? {}));

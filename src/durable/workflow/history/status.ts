@@ -8,8 +8,8 @@ import { optional } from "../../common/optional.ts";
 import { decode } from "../../value/storable.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Hold } from "./history.ts";
-import { cancelReasonOf, isPaused, isTerminated, type Life, outcomeOf, phaseOf } from "./lifecycle.ts";
-import { textOfRefusal } from "./refusal.ts";
+import { cancelReasonOf, isPaused, isTerminated, type Lifecycle, outcomeOf, phaseOf } from "./lifecycle.ts";
+import { textOfRejection } from "./refusal.ts";
 import type { Summary } from "./summary.ts";
 
 /** The status of a workflow. `held` may be newer than the summary. */
@@ -22,7 +22,7 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
     kind: statusKindOf(summary, held),
     done,
     ...optional("step", hold?.step ?? failure?.step ?? summary.step),
-    ...optional("error", hold?.error ?? failure?.error ?? refusalTextOf(summary)),
+    ...optional("error", hold?.error ?? failure?.error ?? rejectionTextOf(summary)),
     ...optional("tries", failure?.tries),
     ...optional("retryAt", failure?.retryAt),
     ...optional("version", version === undefined || version === 0 ? undefined : `${version}`),
@@ -35,7 +35,7 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
   };
 }
 
-export function statusKindOf(life: Life, held: Hold | undefined): WorkflowStatus["kind"] {
+export function statusKindOf(life: Lifecycle, held: Hold | undefined): WorkflowStatus["kind"] {
   switch (phaseOf(life)) {
     case "unstarted":
       return "none";
@@ -51,9 +51,9 @@ export function statusKindOf(life: Life, held: Hold | undefined): WorkflowStatus
   }
 }
 
-function refusalTextOf(summary: Summary): string | undefined {
+function rejectionTextOf(summary: Summary): string | undefined {
   const outcome = outcomeOf(summary);
   if (outcome === undefined) return cancelReasonOf(summary) ?? summary.refusal;
   // Report only the final rejection. Earlier ones were handled by the code, or lost a race.
-  return outcome.refusal && textOfRefusal(outcome.refusal);
+  return outcome.refusal && textOfRejection(outcome.refusal);
 }

@@ -16,7 +16,7 @@ export interface OpenTransaction {
   readonly isUndo: boolean;
 }
 
-type Known = Pick<History, "entries" | "open" | "admitted" | "undone" | "tries">;
+type TransactionFields = Pick<History, "entries" | "open" | "admitted" | "undone" | "tries">;
 
 /** Whether the entry asks for a `transaction` step. */
 export function asksForTransaction(entry: Entry): boolean {
@@ -24,7 +24,7 @@ export function asksForTransaction(entry: Entry): boolean {
 }
 
 /** The transactions whose undo may have started: those in `undoing`, those with attempts, and the next one due. */
-export function undosInDoubt(history: Known, undoing: readonly string[] = []): string[] {
+export function undosInDoubt(history: TransactionFields, undoing: readonly string[] = []): string[] {
   const done = new Set(history.undone);
   for (const entry of history.entries) {
     if ("settled" in entry && entry.settled.refusal !== undefined) done.add(entry.settled.name);
@@ -38,7 +38,7 @@ export function undosInDoubt(history: Known, undoing: readonly string[] = []): s
 }
 
 /** Lists the transactions that may still commit: pending steps that may have started, and the named undos. */
-export function openTransactionsOf(history: Known, undos: readonly string[]): OpenTransaction[] {
+export function openTransactionsOf(history: TransactionFields, undos: readonly string[]): OpenTransaction[] {
   return stepsOf(history).flatMap(({ name, id, isTransaction }, order): OpenTransaction[] => {
     if (undos.includes(name)) return [{ name, id: undoIdOf(id), isUndo: true }];
     const mayHaveBegun = isTransaction && order < (history.admitted ?? Infinity) && isOpen(history.open, name);
@@ -46,6 +46,6 @@ export function openTransactionsOf(history: Known, undos: readonly string[]): Op
   });
 }
 
-function stepsOf({ entries }: Known): Extract<Command, { id: string }>[] {
+function stepsOf({ entries }: TransactionFields): Extract<Command, { id: string }>[] {
   return entries.flatMap((entry) => "asked" in entry && "id" in entry.asked ? entry.asked : []);
 }

@@ -14,7 +14,7 @@ import { keyOf } from "../../store/turn.ts";
 import type { Backfill } from "./backfill.ts";
 
 /** A committed change to a `run` row, with the shard's commit `position`. */
-interface Stored {
+interface CommittedChange {
   readonly key: string;
   readonly change: RunChange;
   readonly position: number;
@@ -36,7 +36,7 @@ export class RunIndex {
   /** The shard's commit position when the counts were read. They include all changes up to it. */
   #countedAt = 0;
   /** The rows that were stored since the current read began. */
-  #meanwhile: Stored[] | undefined;
+  #changesDuringRead: CommittedChange[] | undefined;
   #isRefreshing = false;
   #isStale = false;
   #failures = 0;
@@ -58,7 +58,7 @@ export class RunIndex {
   /** Applies a committed change of a `run` row. */
   stored(entityId: string, change: RunChange, position: number): void {
     const stored = { key: keyOf(entityId), change, position };
-    this.#meanwhile?.push(stored);
+    this.#changesDuringRead?.push(stored);
     this.#apply(stored);
   }
 
@@ -80,7 +80,7 @@ export class RunIndex {
 
   #refreshed(isDone: boolean): void {
     this.#isRefreshing = false;
-    this.#meanwhile = undefined;
+    this.#changesDuringRead = undefined;
     this.#failures = isDone ? 0 : this.#failures + 1;
     if (this.#isStale) return this.refresh();
     if (isDone || !this.#shard.isOpen) return;
@@ -102,7 +102,7 @@ export class RunIndex {
   /** Loads the counts and the held workflows. Returns `false` if the table needs a backfill. */
   async #read(): Promise<boolean> {
     const { store } = this.#shard;
-    const meanwhile: Stored[] = this.#meanwhile = [];
+    const changesDuringRead: CommittedChange[] = this.#changesDuringRead = [];
     const counts = await store.countRuns(this.#kind);
     const held = new Map<string, string>();
     let page: readonly ListedRun[] = [];
@@ -113,12 +113,12 @@ export class RunIndex {
     this.held = held;
     this.#unfinished = counts.unfinished;
     this.#countedAt = counts.position;
-    this.#meanwhile = undefined;
-    for (const stored of meanwhile) this.#apply(stored);
+    this.#changesDuringRead = undefined;
+    for (const stored of changesDuringRead) this.#apply(stored);
     return counts.isIndexed;
   }
 
-  #apply({ key, change: { status, text, added }, position }: Stored): void {
+  #apply({ key, change: { status, text, added }, position }: CommittedChange): void {
     if (position > this.#countedAt) this.#unfinished += added;
     if (status === "held") this.held.set(key, JSON.parse(text));
     else this.held.delete(key);

@@ -9,13 +9,13 @@ import { type FoundRun, isEnded, NO_TAGS, type RunChange, type RunRow, UNFINISHE
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Hold } from "../history/history.ts";
 import { type HistoryView, holdOf, isPaused, outcomeOf } from "../history/lifecycle.ts";
-import { textOfRefusal } from "../history/refusal.ts";
+import { textOfRejection } from "../history/refusal.ts";
 import { statusKindOf } from "../history/status.ts";
 import { RUN_ERRORS_MAX, RUN_ERRORS_PENDING_MAX } from "../limits.ts";
 import type { ListedWorkflow } from "./list.ts";
 
 /** A boolean property, such as being paused, by which workflows can be filtered. */
-interface Flag {
+interface FilterFlag {
   /** The tag that represents the flag in a `run` row. */
   readonly tag: string;
   /** The statuses in which the flag can be set. */
@@ -23,13 +23,13 @@ interface Flag {
 }
 
 /** The flags, by their names in a filter. Their tags are stored. */
-export const FLAGS: Readonly<Record<"isPaused" | "isFailing", Flag>> = {
+export const FLAGS: Readonly<Record<"isPaused" | "isFailing", FilterFlag>> = {
   isPaused: { tag: "paused", statuses: UNFINISHED },
   isFailing: { tag: "failing", statuses: ["running", "undoing"] },
 };
 
 /** Separates the errors in the text of a failing workflow's row. It is stored, and is displayed as a line break. */
-const NEXT_ERROR = "\u2029";
+const ERROR_SEPARATOR = "\u2029";
 
 /** The form in which a tag of the workflow's code is stored in a row. */
 export function tagOf(name: string, value: string): string {
@@ -69,7 +69,9 @@ function failingErrorsOf({ failure, tries, open }: HistoryView): string | undefi
   for (const { error } of open.length > RUN_ERRORS_PENDING_MAX ? [] : Object.values(tries ?? {})) {
     if (error !== undefined && errors.add(error).size === RUN_ERRORS_MAX) break;
   }
-  return Array.from(errors, (one) => one.slice(0, RUN_ERROR_LENGTH_MAX).replaceAll(NEXT_ERROR, "\n")).join(NEXT_ERROR);
+  return Array.from(errors, (one) => one.slice(0, RUN_ERROR_LENGTH_MAX).replaceAll(ERROR_SEPARATOR, "\n")).join(
+    ERROR_SEPARATOR,
+  );
 }
 
 /** The row of a workflow that has started. `before` is its status before the turn. */
@@ -82,7 +84,7 @@ export function runRowOf(history: HistoryView, before: WorkflowStatus["kind"]): 
   const failure = FLAGS.isFailing.statuses.includes(status) ? history.failure : undefined;
   const reason = refusal === undefined
     ? failure && failingErrorsOf(history)
-    : textOfRefusal(refusal).slice(0, RUN_ERROR_LENGTH_MAX);
+    : textOfRejection(refusal).slice(0, RUN_ERROR_LENGTH_MAX);
   const error = status === "held" ? held!.error : reason;
   const tags = Object.entries(history.tags ?? {}).map(([name, value]) => tagOf(name, value));
   if (isPaused(history)) tags.push(FLAGS.isPaused.tag);
@@ -101,7 +103,7 @@ export function runRowOf(history: HistoryView, before: WorkflowStatus["kind"]): 
 /** Parses a row's tags and flags. Ignores stale flags, which format 2 nodes leave when they change the status. */
 export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | keyof typeof FLAGS> {
   const all: readonly string[] = JSON.parse(row.tags);
-  const has = ({ tag, statuses }: Flag): boolean => all.includes(tag) && statuses.includes(row.status);
+  const has = ({ tag, statuses }: FilterFlag): boolean => all.includes(tag) && statuses.includes(row.status);
   const tags = Object.fromEntries(all.filter((tag) => tag.startsWith("[")).map((tag) => JSON.parse(tag)));
   return { tags, isPaused: has(FLAGS.isPaused), isFailing: has(FLAGS.isFailing) };
 }
@@ -109,6 +111,6 @@ export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | keyof typ
 export function errorsOf({ status, text }: FoundRun): Pick<ListedWorkflow, "error" | "otherErrors"> {
   if (text === "") return {};
   const all: string = JSON.parse(text);
-  const [error = "", ...others] = FLAGS.isFailing.statuses.includes(status) ? all.split(NEXT_ERROR) : [all];
+  const [error = "", ...others] = FLAGS.isFailing.statuses.includes(status) ? all.split(ERROR_SEPARATOR) : [all];
   return { error, ...optional("otherErrors", others.length === 0 ? undefined : others) };
 }

@@ -9,7 +9,7 @@ import { shortId } from "../../feed/short_id.ts";
 import { entityIdOf } from "../../store/turn.ts";
 import type { WriteToken } from "../history/history.ts";
 import { type HistoryView, isUnderWay } from "../history/lifecycle.ts";
-import { type Expire, OUTPUTS } from "../output/actor.ts";
+import { type ExpireOutput, OUTPUTS } from "../output/actor.ts";
 import type { JournalTurn } from "./turn.ts";
 
 /** Issues a fencing token, unless the workflow has ended. The first also subscribes the output actor to the end. */
@@ -27,5 +27,7 @@ export function issueToken(turn: JournalTurn): WriteToken | undefined {
 
 /** Deletes the output of a workflow of this kind, if it has one. */
 export function deleteOutput(ctx: TurnContext, kind: string, { output }: HistoryView): void {
-  if (output !== undefined) ctx.tell<Expire>(OUTPUTS, entityIdOf(kind, ctx.key), { type: "expire", id: output.id });
+  if (output !== undefined) {
+    ctx.tell<ExpireOutput>(OUTPUTS, entityIdOf(kind, ctx.key), { type: "expire", id: output.id });
+  }
 }

@@ -7,7 +7,7 @@ import { deliveryFailed } from "../../host/delivery_retries.ts";
 import { entityIdOf } from "../../store/turn.ts";
 import { decode } from "../../value/storable.ts";
 import type { Entry } from "../history/commands.ts";
-import { envelopeOf, type Inbox, type KeptMessage, selects } from "../history/inbox.ts";
+import { envelopeOf, type Inbox, type InboxEnvelope, selects } from "../history/inbox.ts";
 import { hasNextRun, type HistoryView, phaseOf } from "../history/lifecycle.ts";
 import { withWaits } from "../history/open.ts";
 import type { JournalTurn } from "./turn.ts";
@@ -18,7 +18,7 @@ export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inb
   const isFollowed = hasNextRun(history);
   const left = inbox.map(envelopeOf).filter(({ outlasts }) => !outlasts || !isFollowed);
   // Skip asks, because their senders get an error anyway.
-  const lost = [...takenInVain(history), ...left].filter(({ ticket }) => ticket === undefined);
+  const lost = [...consumedButUnprocessed(history), ...left].filter(({ ticket }) => ticket === undefined);
   if (lost.length === 0) return;
   const source = isStarted ? "receive" : "tell";
   const error = new Error(
@@ -31,7 +31,7 @@ export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inb
 }
 
 /** Returns the message that a `receive` consumed, if the code was abandoned before it could process it. */
-function takenInVain({ entries, heard }: HistoryView): KeptMessage[] {
+function consumedButUnprocessed({ entries, heard }: HistoryView): InboxEnvelope[] {
   const next = entries[heard];
   if (next === undefined || !("settled" in next) || next.settled.value === undefined) return [];
   const { name, value, ticket } = next.settled;

@@ -10,7 +10,7 @@
 import type { AnyMessage } from "../../../message.ts";
 import type { Selector } from "../history/commands.ts";
 import { selects } from "../history/inbox.ts";
-import { type Contest, type ParticipantWatcher, RaceParticipant, type Thenable } from "./race_participant.ts";
+import { type CombinatorCall, type ParticipantWatcher, RaceParticipant, type Thenable } from "./race_participant.ts";
 
 /** The error text for a message that was consumed by the loser of a race. */
 export const LOST_TO_RACE: string =
@@ -43,7 +43,7 @@ export class LostMessages implements ParticipantWatcher {
   }
 
   /** Tracks a promise that is passed to a combinator, and returns the thenable to use in its place. */
-  enter(promise: Promise<unknown>, race: Contest): Thenable {
+  enter(promise: Promise<unknown>, race: CombinatorCall): Thenable {
     return RaceParticipant.enter(promise, race, this);
   }
 
@@ -62,7 +62,7 @@ export class LostMessages implements ParticipantWatcher {
   }
 
   /** Called when the code blocks. A message that only race losers got is lost if a pending `receive` matches it. */
-  judge(pending: { waitingSelectors(): readonly Selector[] }): void {
+  findLost(pending: { waitingSelectors(): readonly Selector[] }): void {
     if (this.#losers && this.#unused) (this.#suspects ??= []).push({ message: this.#unused, losers: this.#losers });
     this.#unused = this.#losers = undefined;
     if (!this.#suspects?.length) return;

@@ -7,7 +7,7 @@
 import { WAITS_MAX } from "../limits.ts";
 
 /** A call of `Promise.race` or another combinator. */
-export interface Contest {
+export interface CombinatorCall {
   /** Whether the combinator has settled, or its result is no longer needed. */
   readonly isOver: boolean;
 }
@@ -38,7 +38,7 @@ export class RaceParticipant {
   static isCombining: () => boolean;
 
   static readonly #byPromise: WeakMap<object, RaceParticipant> = new WeakMap();
-  static readonly #relays: WeakMap<Contest, { readonly relay: Relay; watched: number }> = new WeakMap();
+  static readonly #relays: WeakMap<CombinatorCall, { readonly relay: Relay; watched: number }> = new WeakMap();
   static readonly #prototype: object = Object.create(Promise.prototype, {
     constructor: {
       get(this: object): unknown {
@@ -49,7 +49,7 @@ export class RaceParticipant {
   });
 
   /** The most recent race that the promise entered; undefined while it has entered only one. */
-  #race: Contest | undefined;
+  #race: CombinatorCall | undefined;
   /** Whether the promise was used outside a race, or entered another race after it was fulfilled. */
   #isUsed = false;
   #isFulfilled = false;
@@ -60,7 +60,7 @@ export class RaceParticipant {
   }
 
   /** Tracks a promise that is passed to a combinator, and returns the thenable to use in its place. */
-  static enter(promise: Promise<unknown>, race: Contest, watcher: ParticipantWatcher): Thenable {
+  static enter(promise: Promise<unknown>, race: CombinatorCall, watcher: ParticipantWatcher): Thenable {
     const prototype: unknown = Object.getPrototypeOf(promise);
     if (prototype === RaceParticipant.#prototype) {
       const known = RaceParticipant.#of(promise);
@@ -83,7 +83,7 @@ export class RaceParticipant {
     return participant;
   }
 
-  static #newRelay(race: Contest, watcher: ParticipantWatcher): Relay {
+  static #newRelay(race: CombinatorCall, watcher: ParticipantWatcher): Relay {
     return function (this: object, handler: ThenCallback, value: unknown): void {
       const participant = RaceParticipant.#of(this);
       participant.#isFulfilled = true;

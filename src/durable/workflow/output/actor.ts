@@ -23,7 +23,7 @@ export const OUTPUTS: BuiltIn = {
 };
 
 /** Appends an attempt's chunks, starting at index `from`. The write is idempotent. */
-export interface Write extends Message<Written> {
+export interface WriteChunks extends Message<WriteResult> {
   readonly type: "write";
   readonly token: WriteToken;
   readonly step: string;
@@ -32,15 +32,15 @@ export interface Write extends Message<Written> {
 }
 
 /** `"superseded"`: a later attempt has begun, or the workflow has ended. `"lost"`: the store lacks earlier chunks. */
-export type Written = "stored" | "again" | "superseded" | "lost";
+export type WriteResult = "stored" | "again" | "superseded" | "lost";
 
 /** Asks for the id of the workflow whose output this is. */
-export interface Identify extends Message<string | null> {
+export interface IdentifyOutput extends Message<string | null> {
   readonly type: "identify";
 }
 
 /** Deletes the output of the workflow with this id. */
-export interface Expire extends Message {
+export interface ExpireOutput extends Message {
   readonly type: "expire";
   readonly id: string;
 }
@@ -70,13 +70,13 @@ export class OutputState {
 }
 
 /** The durable actor that stores the chunks which the steps of one workflow write. */
-class Output extends DurableActor<Write | Identify | Expire | WorkflowEnded, OutputState> {
+class Output extends DurableActor<WriteChunks | IdentifyOutput | ExpireOutput | WorkflowEnded, OutputState> {
   constructor() {
     // The writer has checked that the chunks can be stored.
     super(new OutputState() as never);
   }
 
-  write({ token: { id, number }, step, from, chunks }: Write, ctx: TurnContext): Written {
+  write({ token: { id, number }, step, from, chunks }: WriteChunks, ctx: TurnContext): WriteResult {
     const { id: current, tries, hasEnded } = this.state;
     if (current !== null && current !== id) {
       if (Number.parseInt(id) < Number.parseInt(current)) return "superseded";
@@ -97,14 +97,14 @@ class Output extends DurableActor<Write | Identify | Expire | WorkflowEnded, Out
     const id = note!;
     if ((this.state.id ?? id) !== id || this.state.hasEnded) return;
     this.persist({ type: "ended", id, outcome });
-    ctx.runLater(OUTPUT_KEPT_MS, { type: "expire", id } as Expire);
+    ctx.runLater(OUTPUT_KEPT_MS, { type: "expire", id } as ExpireOutput);
   }
 
   identify(): string | null {
     return this.state.id;
   }
 
-  expire({ id }: Expire, ctx: TurnContext): void {
+  expire({ id }: ExpireOutput, ctx: TurnContext): void {
     if (this.state.id === id) ctx.delete();
   }
 }
@@ -121,7 +121,7 @@ export function checkOutputKey(entityId: string): string {
 }
 
 /** Identifies the expiry timer of a workflow's output, which has the longest index key of the output's rows. */
-export function outputTimerOf(workflow: string): [entityId: string, name: Expire["type"]] {
+export function outputTimerOf(workflow: string): [entityId: string, name: ExpireOutput["type"]] {
   return [entityIdOf(OUTPUT_KIND, workflow), "expire"];
 }
 

@@ -58,7 +58,7 @@ export class HistoryCursor {
   }
 
   /** Records the latest summary from the journal. */
-  learn(summary: Summary): void {
+  setSummary(summary: Summary): void {
     this.summary = summary;
   }
 

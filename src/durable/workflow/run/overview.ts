@@ -15,7 +15,7 @@ import { holdOf, phaseOf } from "../history/lifecycle.ts";
 import { statusOf } from "../history/status.ts";
 import type { Summary } from "../history/summary.ts";
 import type { RunIndex } from "../index/run_index.ts";
-import { RECALL_GAP_MS, WAITING_SHOWN_MAX } from "../limits.ts";
+import { WAITING_LOAD_INTERVAL_MS, WAITING_SHOWN_MAX } from "../limits.ts";
 import type { Parking } from "./parking.ts";
 import type { Run } from "./run.ts";
 
@@ -37,7 +37,7 @@ export interface OverviewSources {
   readonly runs: ReadonlyMap<string, Run>;
   readonly parking: Parking;
   /** Asks the journal of a workflow for its summary. */
-  look(key: string): Promise<Summary>;
+  readSummary(key: string): Promise<Summary>;
 }
 
 /**
@@ -49,7 +49,7 @@ export class Overview {
   readonly #runs: ReadonlyMap<string, Run>;
   /** The most recently suspended or parked workflows. They are unloaded, or soon will be. */
   readonly #suspended: Map<string, WorkflowView> = new Map();
-  #recalledAt = -Infinity;
+  #loadedAt = -Infinity;
 
   constructor(sources: OverviewSources) {
     this.#sources = sources;
@@ -77,7 +77,7 @@ export class Overview {
   }
 
   /** Yields the held workflows with their errors, including those whose hold is not committed yet. */
-  *heldOnes(): IterableIterator<{ readonly key: string; readonly error: string }> {
+  *heldWorkflows(): IterableIterator<{ readonly key: string; readonly error: string }> {
     const stored = this.#sources.index.held;
     for (const [key, error] of stored) yield { key, error: this.#runs.get(key)?.held?.error ?? error };
     for (const [key, { held }] of this.#runs) {
@@ -105,12 +105,12 @@ export class Overview {
   }
 
   /** Starts loading up to `count` of the oldest waiting workflows for later samples. Returns how many it requested. */
-  recall(count: number): number {
+  loadWaiting(count: number): number {
     const unknown = this.#sources.index.unfinished - this.#runs.size - this.#suspended.size;
     const wanted = Math.min(count, unknown, WAITING_SHOWN_MAX - this.#suspended.size);
-    if (wanted <= 0 || this.#sources.clock.now() < this.#recalledAt + RECALL_GAP_MS) return 0;
-    this.#recalledAt = this.#sources.clock.now();
-    this.#recall(wanted).catch(ignore("The count stays right, and a later sample tries again"));
+    if (wanted <= 0 || this.#sources.clock.now() < this.#loadedAt + WAITING_LOAD_INTERVAL_MS) return 0;
+    this.#loadedAt = this.#sources.clock.now();
+    this.#loadWaiting(wanted).catch(ignore("The count stays right, and a later sample tries again"));
     return wanted;
   }
 
@@ -138,12 +138,12 @@ export class Overview {
     return this.#lacksSlot(key, summary) ? 3 : 2;
   }
 
-  async #recall(count: number): Promise<void> {
+  async #loadWaiting(count: number): Promise<void> {
     const isUnknown = (key: string): boolean => !this.#runs.has(key) && !this.#suspended.has(key);
     const oldest = await this.#sources.shard.store.runs(this.#sources.name, "running", undefined);
     const keys = oldest.map(({ stream: entityId }) => keyOf(entityId)).filter(isUnknown).slice(0, count);
     await Promise.all(keys.map(async (key) => {
-      const summary = await this.#sources.look(key);
+      const summary = await this.#sources.readSummary(key);
       if (phaseOf(summary) === "ended" || !isUnknown(key)) return;
       if (this.#sources.parking.get(key) !== undefined) this.parked(key, summary, holdOf(summary));
       else this.suspended(key, summary, holdOf(summary));

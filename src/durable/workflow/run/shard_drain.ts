@@ -27,7 +27,7 @@ export interface ShardDrainActions {
   /** Reloads the parked workflows that may hold a queue slot. */
   wakeParked(): void;
   postpone(key: string): void;
-  standAside(key: string): void;
+  releaseSlots(key: string): void;
   /** Lets a postponed job request admission from its queue again. */
   resume(key: string): void;
 }
@@ -83,7 +83,7 @@ export class ShardDrain {
   }
 
   /** Delays a job's request for queue admission while the shard drains. Returns whether the job has to wait. */
-  keep(key: string): boolean {
+  deferAdmission(key: string): boolean {
     if (!this.#isDraining && !this.isLong) return false;
     this.#postponed.add(key);
     this.#withSlots.add(key);
@@ -97,7 +97,7 @@ export class ShardDrain {
   }
 
   get #isDraining(): boolean {
-    return this.#host.plan.process.isDraining;
+    return this.#host.hostedWorkflow.process.isDraining;
   }
 
   #check(): void {
@@ -114,7 +114,7 @@ export class ShardDrain {
 
   #freeSlots(): void {
     if (!this.freesSlots) return;
-    for (const key of this.#withSlots) this.#actions.standAside(key);
+    for (const key of this.#withSlots) this.#actions.releaseSlots(key);
     this.#withSlots.clear();
   }
 }

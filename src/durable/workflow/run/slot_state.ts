@@ -29,7 +29,7 @@ export type SlotState =
   | { readonly pass: "gone"; readonly work: WorkState | undefined };
 
 /** An input event of the state machine for a run's queue slot. */
-export type SlotOccurrence =
+export type SlotEvent =
   | { readonly type: "gotPass" }
   /** The run has read the stored slot state and `Progress.onPassAs` from the journal. */
   | { readonly type: "read"; readonly work: WorkState | undefined; readonly onPassAs: number | undefined }
@@ -43,20 +43,20 @@ export type SlotOccurrence =
 export const NO_SLOT: SlotState = { pass: "none", work: undefined };
 
 /** The transition function for a run's queue slot. */
-export function nextSlot(slot: SlotState, on: SlotOccurrence): SlotState {
-  switch (on.type) {
+export function nextSlot(slot: SlotState, event: SlotEvent): SlotState {
+  switch (event.type) {
     case "gotPass":
       return hasPass(slot) ? slot : { pass: "given", work: slot.work };
     case "read":
-      if (on.onPassAs === undefined) return { pass: hasPass(slot) ? "given" : "none", work: on.work };
-      if (!hasPass(slot)) return { pass: "gone", work: on.work };
-      return { pass: "in use", work: "working", startedAt: on.onPassAs };
+      if (event.onPassAs === undefined) return { pass: hasPass(slot) ? "given" : "none", work: event.work };
+      if (!hasPass(slot)) return { pass: "gone", work: event.work };
+      return { pass: "in use", work: "working", startedAt: event.onPassAs };
     case "runLeft":
       return hasPass(slot) ? { pass: slot.pass === "given" ? "none" : "gone", work: slot.work } : slot;
     case "returnedPass":
       return slot.pass === "in use" ? { pass: "gone", work: "idle" } : slot;
     case "reported":
-      return { pass: "none", work: on.need === "nothing" ? "idle" : "ready" };
+      return { pass: "none", work: event.need === "nothing" ? "idle" : "ready" };
   }
 }
 

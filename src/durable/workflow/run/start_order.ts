@@ -16,7 +16,7 @@ import { QUEUE_JOIN_MS } from "../limits.ts";
 import { workflowsIn } from "./workflows.ts";
 
 /** The in-flight workflow starts from one sender to one kind. */
-interface Chain {
+interface StartChain {
   /** Resolves when the next start may be sent. */
   last: Promise<void>;
   /** Whether a start has timed out. The later ones are then sent at once, since each might take as long. */
@@ -27,7 +27,7 @@ interface Chain {
 export class StartOrder implements Pick<TellPacer, "deliver"> {
   readonly #shard: Shard;
   readonly #routes: OperationRoutes | undefined;
-  readonly #chains: Map<string, Chain> = new Map();
+  readonly #chains: Map<string, StartChain> = new Map();
   /** The kinds that need no ordering, according to their last reply. Their options may exist only on another node. */
   readonly #unordered: Set<string> = new Set();
 
@@ -43,17 +43,17 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
     if (sender === undefined) return send();
     const kind = kindOf(target);
     if (this.#routes !== undefined) {
-      if (this.#unordered.has(kind)) return this.#sendAndLearn(kind, send);
-      return this.#inTurn(`${kind} ${sender}`, undefined, () => this.#sendAndLearn(kind, send), target);
+      if (this.#unordered.has(kind)) return this.#sendAndNoteOrdering(kind, send);
+      return this.#sendInOrder(`${kind} ${sender}`, undefined, () => this.#sendAndNoteOrdering(kind, send), target);
     }
-    if (workflowsIn(this.#shard).get(kind)?.plan.admission.startReply !== "in order") return send();
+    if (workflowsIn(this.#shard).get(kind)?.hostedWorkflow.admission.startReply !== "in order") return send();
     // Preload the journal. Loaded journals handle starts in order and share an outbox, so they can share a commit.
     const loaded = this.#shard.actors.send(target, { type: "look" }).catch(ignore("The start fails in the same way"));
-    return this.#inTurn(`${kind} ${sender}`, loaded, send, undefined);
+    return this.#sendInOrder(`${kind} ${sender}`, loaded, send, undefined);
   }
 
   /** Sends after the previous start and `ready`. With a `target`, the next start waits until that one is enqueued. */
-  async #inTurn(
+  async #sendInOrder(
     id: string,
     ready: Promise<unknown> | undefined,
     send: () => Promise<unknown>,
@@ -75,7 +75,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
     return await reply;
   }
 
-  async #sendAndLearn(kind: string, send: () => Promise<unknown>): Promise<unknown> {
+  async #sendAndNoteOrdering(kind: string, send: () => Promise<unknown>): Promise<unknown> {
     const reply = await send();
     if (reply === true) this.#unordered.add(kind);
     else if (reply === "in order") this.#unordered.delete(kind);
@@ -86,8 +86,8 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
   async #hasJoined(target: string, reply: Promise<unknown>): Promise<boolean> {
     let hasJoined = false;
     const joined = { name: "joined", ms: QUEUE_JOIN_MS } as const;
-    const joining = reply.then(async (answer) => {
-      hasJoined = answer !== "in order" || await this.#routes!.operate(target, joined) === true;
+    const joining = reply.then(async (startReply) => {
+      hasJoined = startReply !== "in order" || await this.#routes!.operate(target, joined) === true;
     });
     await waitAtMost(this.#shard.clock, QUEUE_JOIN_MS, joining);
     return hasJoined;

@@ -25,7 +25,7 @@ export class ResultWaiters<T> {
   /** Calls `look` now and after each wake-up, until it finds something. Returns nothing if `signal` aborts first. */
   async wait(
     entityId: string,
-    look: () => Promise<T | undefined>,
+    check: () => Promise<T | undefined>,
     { ticket, signal }: { readonly ticket?: number; readonly signal: AbortSignal | undefined },
   ): Promise<T | undefined> {
     for (;;) {
@@ -37,7 +37,7 @@ export class ResultWaiters<T> {
       const forget = signal && onAbort(signal, () => wake(undefined));
       let retry: ClockTimer | undefined;
       try {
-        const found = await look() ?? (signal?.aborted ? undefined : await woken);
+        const found = await check() ?? (signal?.aborted ? undefined : await woken);
         if (found !== undefined || signal?.aborted) return found;
       } catch (error) {
         if (!(error instanceof NotStoredError) || this.#isClosed || signal?.aborted) throw error;

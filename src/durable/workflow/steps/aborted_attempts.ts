@@ -49,7 +49,7 @@ export class AbortedAttempts {
   }
 
   /** Calls `finish` once every aborted attempt has stopped or exceeded its time limit. */
-  holdUp(finish: () => void): void {
+  whenStopped(finish: () => void): void {
     this.#finish = finish;
   }
 

@@ -12,7 +12,7 @@ import { asRejection } from "../history/refusal.ts";
 import type { AttemptHost, StepAttempt } from "./step_attempt.ts";
 
 /** The attempt that the hook wraps. */
-interface Hooked {
+interface HookedAttempt {
   readonly work: Step;
   readonly isUndo: boolean;
   readonly attempt: StepAttempt;
@@ -20,15 +20,15 @@ interface Hooked {
 
 /** Wraps `run` in the `steps.around` hook, or returns it unchanged if there is no hook. */
 export function withHook(
-  { home: { plan }, key }: AttemptHost,
-  { work, isUndo, attempt }: Hooked,
+  { environment: { hostedWorkflow }, key }: AttemptHost,
+  { work, isUndo, attempt }: HookedAttempt,
   run: Step["run"],
 ): Step["run"] {
-  const { around } = plan.steps;
+  const { around } = hostedWorkflow.steps;
   if (around === undefined) return run;
   // When a branch loses a race, its undos run as separate steps, which have `undoes` set.
   const { name, undoes } = work.command;
-  const about = { workflow: plan.name, key, step: undoes ?? name, isUndo: isUndo || undoes !== undefined };
+  const about = { workflow: hostedWorkflow.name, key, step: undoes ?? name, isUndo: isUndo || undoes !== undefined };
   return async (ctx) => {
     let running: Promise<unknown> | undefined;
     const begin = async (): Promise<unknown> => {
@@ -41,7 +41,7 @@ export function withHook(
       await around(Object.assign(ctx, about), () => {
         // Only a new attempt reuses the idempotency keys of its messages. A second `run()` would duplicate them.
         if (running !== undefined) {
-          attempt.spoil(new HeldError(`steps.around has called run() twice for "${name}": throw to retry the step`));
+          attempt.failWith(new HeldError(`steps.around has called run() twice for "${name}": throw to retry the step`));
           return running;
         }
         running = begin();

@@ -11,7 +11,7 @@ const SENDING = /^(execute(Query|TakeFirst(OrThrow)?)?|explain|all|next|transact
 const AWAITING = /^(then|catch|finally)$/;
 
 /** Matches the paths of the objects, other than `tx`, from which queries can be built. */
-const START = /^tx\.(schema|query|query\.[^.(]+)$/;
+const BUILDER_ROOT = /^tx\.(schema|query|query\.[^.(]+)$/;
 
 /** Whether a value is a transaction of Drizzle or Kysely. */
 export function isQueryBuilder(tx: unknown): tx is object {
@@ -42,7 +42,9 @@ export class BuilderWatch {
       const member: unknown = Reflect.get(builder, name);
       if (typeof name === "symbol" || name === "constructor") return member;
       const at = `${path}.${name}`;
-      if (typeof member !== "function") return START.test(at) && isOpen(member) ? this.watched(member, at) : member;
+      if (typeof member !== "function") {
+        return BUILDER_ROOT.test(at) && isProxyable(member) ? this.watched(member, at) : member;
+      }
       // A function may have members of its own, as Kysely's `fn` does.
       return Object.assign((...args: unknown[]) => this.#call(builder, name, args, `${at}()`), member);
     };
@@ -59,7 +61,7 @@ export class BuilderWatch {
     if (name === "transaction") args = args.map((arg) => this.#nested(arg));
     const result = SENDING.test(name) ? this.#send(() => call(name, args)) : call(name, args);
     // Drizzle's `with` returns its methods in a plain object. Any other plain object is data.
-    if (!isOpen(result) || (Object.getPrototypeOf(result) === Object.prototype && name !== "with")) return result;
+    if (!isProxyable(result) || (Object.getPrototypeOf(result) === Object.prototype && name !== "with")) return result;
     if (typeof Reflect.get(result, "execute") === "function") this.#unsent.set(result, path);
     return this.watched(result, path);
   }
@@ -70,6 +72,6 @@ export class BuilderWatch {
 }
 
 /** Whether a call chain can continue through a proxy of `value`. A proxy cannot replace a frozen object's members. */
-function isOpen(value: unknown): value is object {
+function isProxyable(value: unknown): value is object {
   return typeof value === "object" && !Object.isFrozen(value) && !(value instanceof Promise) && !Array.isArray(value);
 }

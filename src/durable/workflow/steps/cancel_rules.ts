@@ -10,7 +10,7 @@
  * @module
  */
 
-import { CANCELLED, type LeftoverAction } from "../code/leftovers.ts";
+import { CANCELLED, type UnawaitedAction } from "../code/unawaited_commands.ts";
 import type { Step } from "../code/pending.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import type { StoredRejection } from "../history/refusal.ts";
@@ -23,7 +23,7 @@ export interface StepNeeds {
   /** Whether the workflow needs no more steps, apart from undos. */
   readonly needsNone: boolean;
   /** How to treat leftover steps, such as those of a branch that lost a race, by step name. */
-  readonly leftoverActions: ReadonlyMap<string, LeftoverAction> | undefined;
+  readonly unawaitedActions: ReadonlyMap<string, UnawaitedAction> | undefined;
   /** Which of the cancelled steps may still be retried. */
   readonly retries: Retries;
 }
@@ -32,12 +32,12 @@ export interface StepNeeds {
 export const NEEDS_ALL: StepNeeds = {
   isCancelled: false,
   needsNone: false,
-  leftoverActions: undefined,
+  unawaitedActions: undefined,
   retries: "all",
 };
 
-function actionOf({ leftoverActions, needsNone }: StepNeeds, { command }: Step): LeftoverAction | undefined {
-  const action = leftoverActions?.get(command.name);
+function actionOf({ unawaitedActions, needsNone }: StepNeeds, { command }: Step): UnawaitedAction | undefined {
+  const action = unawaitedActions?.get(command.name);
   return needsNone && command.undoes === undefined ? CANCELLED[action?.retries ?? "all"] : action;
 }
 
@@ -58,7 +58,7 @@ export function retriesOf(needs: StepNeeds, step: Step): Retries {
 }
 
 /** Returns the error that the workflow function receives for a step that was aborted or ran out of attempts. */
-export function refusalOfGivenUp(
+export function rejectionOfAbandoned(
   needs: StepNeeds,
   step: Step,
   { failures = 1, error, thrown }: AttemptRecord,

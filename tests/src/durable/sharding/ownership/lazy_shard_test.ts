@@ -9,7 +9,7 @@ import { DurableActor, type DurableContext, Entities, entity, workflow } from ".
 import { Shard } from "../../../../../src/durable/host/shard.ts";
 import { ShardedKind } from "../../../../../src/durable/sharding/routing/sharded_kind.ts";
 import { MemoryShard } from "../../../../../src/durable/store/memory/shard.ts";
-import { WorkflowPlan } from "../../../../../src/durable/workflow/run/plan.ts";
+import { HostedWorkflowKind } from "../../../../../src/durable/workflow/run/hosted_workflow_kind.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
@@ -61,7 +61,7 @@ const eventsOf = (nodes: Nodes, id: string, kind: string) =>
 Deno.test("shards without work are owned, counted and handed over unopened, and a call opens one", async () => {
   await using nodes = new Nodes(new AuditedStore({ shards: SHARDS }));
   await useAll(nodes, "end");
-  using opened = counting(WorkflowPlan.prototype, "open");
+  using opened = counting(HostedWorkflowKind.prototype, "open");
   const a = await nodes.start("a", (entities) => hostJobs(entities));
   await nodes.clock.advance(3_000);
   assertEquals([viewOf(a).shardCount, eventsOf(nodes, "a", "shard-taken")], [SHARDS, SHARDS]);
@@ -75,7 +75,7 @@ Deno.test("shards without work are owned, counted and handed over unopened, and 
 
 Deno.test("a shard that is idle for a minute becomes dormant, keeps its owner and loses no timer", async () => {
   await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
-  using opened = counting(WorkflowPlan.prototype, "open");
+  using opened = counting(HostedWorkflowKind.prototype, "open");
   const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 1_000, keep: 200_000 }));
   const run = (key: string) => nodes.run(a.at(Jobs, key).start("end").then(() => a.at(Jobs, key).result()));
   for (const key of "abcd") await run(key).then(() => nodes.clock.advance(20_000));
@@ -90,7 +90,7 @@ Deno.test("a shard that is idle for a minute becomes dormant, keeps its owner an
 Deno.test("a shard stays open while a workflow sleeps in it, or a caller waits for a result", async () => {
   for (const isStarted of [true, false]) {
     await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
-    using opened = counting(WorkflowPlan.prototype, "open");
+    using opened = counting(HostedWorkflowKind.prototype, "open");
     const a = await nodes.start("a", (entities) => hostJobs(entities, { idleTimeout: 1_000 }));
     const job = a.at(Jobs, "a");
     const waited = isStarted ? job.start("wait") : job.result();
@@ -148,7 +148,7 @@ Deno.test("a dormant shard fires its timers on time", async () => {
   await using nodes = new Nodes(new AuditedStore({ shards: SHARDS }));
   const endedAt = nodes.clock.now();
   await useAll(nodes, "end", { keep: 30_500 });
-  using opened = counting(WorkflowPlan.prototype, "open");
+  using opened = counting(HostedWorkflowKind.prototype, "open");
   const a = await nodes.start("a", (entities) => hostJobs(entities, { keep: 30_500 }));
   await nodes.clock.advance(endedAt + 20_000 - nodes.clock.now());
   assertEquals([await nodes.run(a.count(Jobs)), opened.count], [KEYS.length + 1, 0]);
@@ -159,7 +159,7 @@ Deno.test("a dormant shard fires its timers on time", async () => {
 Deno.test("a shard with an unfinished workflow opens immediately, so that metrics count the workflow", async () => {
   await using nodes = new Nodes(new AuditedStore({ shards: SHARDS }));
   await useAll(nodes, "wait");
-  using opened = counting(WorkflowPlan.prototype, "open");
+  using opened = counting(HostedWorkflowKind.prototype, "open");
   const a = await nodes.start("a", (entities) => hostJobs(entities));
   await nodes.clock.advance(3_000);
   assertEquals([viewOf(a).kinds[0]!.unfinished, opened.count], [1, 1]);
@@ -199,7 +199,7 @@ Deno.test("a restart of the store ends the claims of dormant shards, which are t
   const server = new RestartingStore(clock, SHARDS);
   await using nodes = new Nodes(server.store, clock);
   await useAll(nodes, "end");
-  using opened = counting(WorkflowPlan.prototype, "open");
+  using opened = counting(HostedWorkflowKind.prototype, "open");
   const a = await nodes.start("a", (entities) => hostJobs(entities));
   await clock.advance(3_000);
   server.restart();

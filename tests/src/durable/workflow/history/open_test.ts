@@ -1,12 +1,12 @@
 // The index of the commands without an outcome.
 
 import { assert } from "@std/assert";
-import { addOpen, findOpen, type Open, removeOpen } from "../../../../../src/durable/workflow/history/open.ts";
+import { addOpen, findOpen, type OpenCommand, removeOpen } from "../../../../../src/durable/workflow/history/open.ts";
 import { forSeeds } from "../../../../support/seeded.ts";
 
 Deno.test("findOpen() finds each pending command by name in a long list", { permissions: "none" }, async () => {
   await forSeeds(10, (random) => {
-    const [list, expected] = [[] as Open[], new Map<string, Open>()];
+    const [list, expected] = [[] as OpenCommand[], new Map<string, OpenCommand>()];
     for (let n = 0; n < 3_000; n++) {
       const name = `${random.below(300)}`;
       assert(findOpen(list, name) === expected.get(name));

@@ -18,7 +18,7 @@ async function watched(failingAt: (now: number) => FoundRun[]): Promise<number[]
     },
   });
   for (; now < 30; now++, reads = 0) {
-    await Promise.all([watch.look(now), watch.look(now)]);
+    await Promise.all([watch.poll(now), watch.poll(now)]);
     [highest, readsMax] = [Math.max(highest, watch.failingMs), Math.max(readsMax, reads)];
   }
   return [highest, readsMax];

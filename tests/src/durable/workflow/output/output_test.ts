@@ -1,7 +1,7 @@
 import { assertEquals, assertInstanceOf, assertLessOrEqual, assertStringIncludes, assertThrows } from "@std/assert";
 import { ActorSystem, type Clock, Rejection } from "../../../../../mod.ts";
 import { Entities, type WorkflowCode } from "../../../../../src/durable/mod.ts";
-import { type Identify, OUTPUTS, type Write } from "../../../../../src/durable/workflow/output/actor.ts";
+import { type IdentifyOutput, OUTPUTS, type WriteChunks } from "../../../../../src/durable/workflow/output/actor.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
@@ -254,7 +254,7 @@ Deno.test("a duplicate output write, or one from a superseded attempt, changes n
   await app.answer.start("");
   await app.clock.advance(1_650);
   assertEquals(page.texts, { ask: "ne" });
-  const output = app.entities.at<Write | Identify>(OUTPUTS, "answer/a");
+  const output = app.entities.at<WriteChunks | IdentifyOutput>(OUTPUTS, "answer/a");
   const id = (await output.send({ type: "identify" }))!;
   const write = (number: number, from: number, chunk: string) =>
     output.send({ type: "write", token: { id, number }, step: "ask", from, chunks: [chunk] });

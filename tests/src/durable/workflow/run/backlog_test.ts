@@ -4,7 +4,11 @@ import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../../mod.ts";
 import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
 import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
-import { SEAT_ATTEMPTS_MAX, SPARE_SEATS, WAITING_RUNS } from "../../../../../src/durable/workflow/limits.ts";
+import {
+  CACHE_SLOT_ATTEMPTS_MAX,
+  SPARE_CACHE_SLOTS,
+  WAITING_RUNS,
+} from "../../../../../src/durable/workflow/limits.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { longTest } from "../../../../support/long.ts";
 import { parkAll } from "../../../../support/parking.ts";
@@ -41,7 +45,7 @@ const fail = () => Promise.reject(new Error("No answer"));
 
 longTest("beyond a threshold, waiting workflows leave memory, also after a restart, and all of them end", async () => {
   const [service, ran] = [Promise.withResolvers<void>(), new Set<string>()];
-  const count = WAITING_RUNS.most + SPARE_SEATS.most + 1_000;
+  const count = WAITING_RUNS.most + SPARE_CACHE_SLOTS.most + 1_000;
   const store = new MemoryStore({ forgets: false });
   {
     await using first = await open((_, { step }) => step("s", hang), { isForced: false, store });
@@ -151,7 +155,7 @@ test("an endless workflow does not starve parked workflows", async () => {
     do await step("s", (): Promise<void> => delay(app.clock, 10)); while (key === "endless");
   });
   await app.start("running", "endless", "short");
-  await app.clock.advance(10 * (SEAT_ATTEMPTS_MAX + 5));
+  await app.clock.advance(10 * (CACHE_SLOT_ATTEMPTS_MAX + 5));
   assertEquals((await app.job("short").status()).kind, "done");
 });
 

@@ -45,7 +45,7 @@ function newRunner(pages: Progress[] = []) {
     codeHeld: () => events.push("woken"),
     slotRead() {},
   };
-  const host = { plan: { name: "order" }, emit: (event: unknown) => events.push(event) };
+  const host = { hostedWorkflow: { name: "order" }, emit: (event: unknown) => events.push(event) };
   const cursor = new HistoryCursor(undefined);
   const parts = { cursor, steps: { tasks: new Map(), forgetHistory() {} } };
   const code = new CodeRunner(

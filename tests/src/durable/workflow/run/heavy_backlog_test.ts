@@ -7,7 +7,7 @@ import { durableStoresOf } from "../../../../../src/durable/core/inspection.ts";
 import { Entities, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
 import { REPLAYS_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { WorkflowBacklog } from "../../../../../src/durable/workflow/run/backlog.ts";
-import { WorkflowPlan } from "../../../../../src/durable/workflow/run/plan.ts";
+import { HostedWorkflowKind } from "../../../../../src/durable/workflow/run/hosted_workflow_kind.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
@@ -169,22 +169,22 @@ Deno.test("after a restart, the histories of a heavy backlog are loaded no faste
 });
 
 Deno.test("the loads of a kind that is not heavy do not wait for its replays", () => {
-  const plan = new WorkflowPlan("job", () => Promise.resolve(), {}, {} as never);
+  const plan = new HostedWorkflowKind("job", () => Promise.resolve(), {}, {} as never);
   assertEquals(plan.awaitReplays(), undefined);
 });
 
-/** Collects the backlogs in which a large job takes a seat. */
+/** Collects the backlogs in which a large job takes a cache slot. */
 function watchBacklogs() {
   const backlogs = new Set<WorkflowBacklog>();
-  const { takeSeat } = WorkflowBacklog.prototype;
-  WorkflowBacklog.prototype.takeSeat = function () {
+  const { takeCacheSlot } = WorkflowBacklog.prototype;
+  WorkflowBacklog.prototype.takeCacheSlot = function () {
     backlogs.add(this);
-    takeSeat.call(this);
+    takeCacheSlot.call(this);
   };
   return {
     weight: () => backlogs.values().reduce((sum, { inputWeight }) => sum + inputWeight, 0),
-    totals: () => [...backlogs].map(({ runs, inputWeight, seatedWeight }) => runs + inputWeight + seatedWeight),
-    [Symbol.dispose]: () => void (WorkflowBacklog.prototype.takeSeat = takeSeat),
+    totals: () => [...backlogs].map(({ runs, inputWeight, cachedWeight }) => runs + inputWeight + cachedWeight),
+    [Symbol.dispose]: () => void (WorkflowBacklog.prototype.takeCacheSlot = takeCacheSlot),
   };
 }
 

@@ -4,7 +4,13 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { backendOf } from "../../../../../src/durable/store/store.ts";
 import { History } from "../../../../../src/durable/workflow/history/history.ts";
-import { addOpen, isOpen, type Open, removeOpen, withWaits } from "../../../../../src/durable/workflow/history/open.ts";
+import {
+  addOpen,
+  isOpen,
+  type OpenCommand,
+  removeOpen,
+  withWaits,
+} from "../../../../../src/durable/workflow/history/open.ts";
 import { WAITS_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { test } from "../../../../support/pure.ts";
@@ -63,9 +69,9 @@ Deno.test("completing a step of a fan-out does not visit the other steps", () =>
 });
 
 test("the list of pending commands keeps waits in order, and behaves the same after a reload", async () => {
-  const isWait = ({ kind }: Open) => kind !== "step";
+  const isWait = ({ kind }: OpenCommand) => kind !== "step";
   await forSeeds(10, (random) => {
-    const make = (name: string): Open => ({ name, kind: random.pick(["step", "receive"]) });
+    const make = (name: string): OpenCommand => ({ name, kind: random.pick(["step", "receive"]) });
     const model = Array.from({ length: 35 }, (_, n) => make(`stored ${n}`));
     const list = [...model];
     for (let n = 0; n < 100; n++) {

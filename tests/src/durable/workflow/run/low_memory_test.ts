@@ -4,7 +4,7 @@ import process from "node:process";
 import { assertEquals, assertLess } from "@std/assert";
 import { ActorSystem } from "../../../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
-import { WorkflowPlan } from "../../../../../src/durable/workflow/run/plan.ts";
+import { HostedWorkflowKind } from "../../../../../src/durable/workflow/run/hosted_workflow_kind.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 
 function useHeap(share: number) {
@@ -41,7 +41,7 @@ Deno.test("with enough memory, workflows whose steps never wait for a permit are
 Deno.test("workflow code does not yield to the event loop while its backlog fills the heap", () => {
   const rest = Promise.resolve();
   const spent = { eventLoop: { slices: { code: { wait: () => rest } } } };
-  const plan = new WorkflowPlan("mail", () => Promise.resolve(), {}, spent as never);
+  const plan = new HostedWorkflowKind("mail", () => Promise.resolve(), {}, spent as never);
   plan.backlog.runs = 500;
-  assertEquals([0.1, 0.9].map((share) => (useHeap(share), plan.resting() === rest)), [true, false]);
+  assertEquals([0.1, 0.9].map((share) => (useHeap(share), plan.awaitTimeSlice() === rest)), [true, false]);
 });

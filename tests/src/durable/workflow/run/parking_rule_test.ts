@@ -7,7 +7,7 @@ import { decideParking } from "../../../../../src/durable/workflow/run/parking_r
 /** The columns: a step runs, or all wait for a permit, a time, the queue or an operator. */
 const WAITS = [undefined, { for: "permit" }, { for: "time", at: 1 }, { for: "queue" }, { for: "operator" }] as const;
 
-/** Unless a row says otherwise, the history is short, the backlog is long, and there is no seat. */
+/** Unless a row says otherwise, the history is short, the backlog is long, and there is no cache slot. */
 const TABLE = `
   plain                             | stay  | park  | park  | park  | park
   short backlog                     | stay  | stay  | stay  | stay  | stay
@@ -22,10 +22,10 @@ const TABLE = `
   pinned                            | stay  | stay  | stay  | stay  | stay
   long history                      | stay  | stay  | stay  | stay  | stay
   long history, held                | stay  | stay  | stay  | stay  | park
-  seated                            | stay  | stay  | leave | leave | leave
-  seated, outgrown                  | leave | leave | leave | leave | leave
-  seated, used up                   | leave | leave | leave | leave | leave
-  seated, long history              | leave | leave | leave | leave | leave`;
+  cached                            | stay  | stay  | release | release | release
+  cached, outgrown                  | release | release | release | release | release
+  cached, used up                   | release | release | release | release | release
+  cached, long history              | release | release | release | release | release`;
 
 Deno.test("a waiting workflow stays in memory or is parked as the decision table says", { permissions: "none" }, () => {
   for (const row of TABLE.trim().split("\n")) {
@@ -33,8 +33,8 @@ Deno.test("a waiting workflow stays in memory or is parked as the decision table
     const decisions = WAITS.map((waiting) =>
       decideParking({
         entries: PARKED_ENTRIES_MAX + Number(facts.includes("long history")),
-        seatEnd: facts.includes("seated") ? 5 : undefined,
-        hasOutgrownSeat: facts.includes("outgrown"),
+        cacheSlotEnd: facts.includes("cached") ? 5 : undefined,
+        hasOutgrownCacheSlot: facts.includes("outgrown"),
         isLarge: facts.includes("large"),
         isPinned: facts.includes("pinned"),
         fillsMemory: facts.includes("fills memory"),
@@ -43,9 +43,9 @@ Deno.test("a waiting workflow stays in memory or is parked as the decision table
         steps: {
           waiting,
           attempts: facts.includes("used up") ? 5 : 4,
-          isResting: (waiting?.for ?? "permit") !== "permit",
+          isIdle: (waiting?.for ?? "permit") !== "permit",
         },
-        backlog: { isLong: !facts.includes("short"), hasSpareSeat: facts.includes("spare") },
+        backlog: { isLong: !facts.includes("short"), hasSpareCacheSlot: facts.includes("spare") },
       })
     );
     assertEquals(decisions.map((decision) => decision.split(" ")[0]), expected, facts);

@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { nextSlot, reportOf } from "../../../../../src/durable/workflow/run/slot_state.ts";
-import type { SlotOccurrence, SlotState } from "../../../../../src/durable/workflow/run/slot_state.ts";
+import type { SlotEvent, SlotState } from "../../../../../src/durable/workflow/run/slot_state.ts";
 
 const rowsOf = (table: string) => table.trim().split("\n").map((row) => row.split("|").map((cell) => cell.trim()));
 
@@ -12,7 +12,7 @@ function slotOf(text: string): SlotState {
 }
 
 /** The columns of the first table. */
-const OCCURRENCES: SlotOccurrence[] = [
+const OCCURRENCES: SlotEvent[] = [
   { type: "gotPass" },
   { type: "read", work: "idle", onPassAs: 7 },
   { type: "read", work: "ready", onPassAs: undefined },

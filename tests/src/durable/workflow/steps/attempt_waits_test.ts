@@ -11,7 +11,7 @@ Deno.test("A resumed step waits for shard ownership to be confirmed if the lease
     attempts: 1,
     blocked() {},
     admit() {},
-    home: { shard, attempts: { heldBack() {} }, plan: { permits: { request() {} }, backlog: {} } },
+    environment: { shard, attempts: { heldBack() {} }, hostedWorkflow: { permits: { request() {} }, backlog: {} } },
   };
   const task = { tries: {}, note: () => void (unconfirmed = confirmed.promise) };
   let isCleared = false;
@@ -26,10 +26,10 @@ Deno.test("A resumed step waits for shard ownership to be confirmed if the lease
 Deno.test("A step that is parked while it waits asks for no permit afterwards", async () => {
   const clock = new ManualClock();
   let requests = 0;
-  const plan = { permits: { request: () => void requests++ }, backlog: { fillsHeap: true } };
-  const home = { clock, plan, shard: { unconfirmed() {} }, attempts: { heldBack() {} } };
+  const hostedWorkflow = { permits: { request: () => void requests++ }, backlog: { fillsHeap: true } };
+  const environment = { clock, hostedWorkflow, shard: { unconfirmed() {} }, attempts: { heldBack() {} } };
   const task = { isOver: false };
-  const host = { home, mayBeParked: true, blocked() {}, admit() {}, waits: () => task.isOver = true };
+  const host = { environment, mayBeParked: true, blocked() {}, admit() {}, waits: () => task.isOver = true };
   new AttemptWaits(host as unknown as TaskHost, task as Task).acquire();
   await clock.settle();
   assertEquals(requests, 0);

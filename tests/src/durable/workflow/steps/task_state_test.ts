@@ -7,7 +7,7 @@ import { CRASHES_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import {
   firstState,
   nextState,
-  type Occurrence,
+  type TaskEvent,
   type TaskState,
 } from "../../../../../src/durable/workflow/steps/task_state.ts";
 import type { StepAttempt } from "../../../../../src/durable/workflow/steps/step_attempt.ts";
@@ -43,39 +43,39 @@ const STATES = {
 } satisfies Record<string, TaskState>;
 
 const OCCURRENCES = {
-  cleared: { type: "cleared", attempt, isLast: false },
-  clearedLast: { type: "cleared", attempt, isLast: true },
+  mayStart: { type: "mayStart", attempt, isLast: false },
+  clearedLast: { type: "mayStart", attempt, isLast: true },
   deferred: { type: "deferred", retryAt, now },
   attemptEnded: { type: "attemptEnded" },
-  answered: { type: "answered", outcome },
+  gotOutcome: { type: "gotOutcome", outcome },
   brokeRule: { type: "brokeRule", error },
   threw: { type: "threw", backoff: () => ms, now },
   threwLong: { type: "threw", backoff: () => retryAt, now },
   threwBad: { type: "threw", backoff: () => error, now },
   failureStored: { type: "failureStored", now },
-  pauseEnded: { type: "pauseEnded" },
+  backoffEnded: { type: "backoffEnded" },
   gotTurn: { type: "gotTurn" },
-  fellQuiet: { type: "fellQuiet", lateResult: undefined },
-  returnedLate: { type: "fellQuiet", lateResult: outcome },
+  abortedAttemptsEnded: { type: "abortedAttemptsEnded", lateResult: undefined },
+  returnedLate: { type: "abortedAttemptsEnded", lateResult: outcome },
   endRetries: { type: "endRetries" },
   giveUp: { type: "giveUp" },
   settle: { type: "settle", outcome },
   stop: { type: "stop" },
-} satisfies Record<string, Occurrence> & Record<Occurrence["type"], Occurrence>;
+} satisfies Record<string, TaskEvent> & Record<TaskEvent["type"], TaskEvent>;
 
 type Name = keyof typeof STATES;
 type Row = Partial<Record<keyof typeof OCCURRENCES, Name>>;
 
 const LIVE: Row = { giveUp: "giving up", settle: "ended", stop: "stopped" };
-const QUEUED: Row = { ...LIVE, cleared: "running", clearedLast: "running, last", deferred: "dozing" };
-const FLUSHING: Row = { ...LIVE, answered: "ending", brokeRule: "held" };
+const QUEUED: Row = { ...LIVE, mayStart: "running", clearedLast: "running, last", deferred: "dozing" };
+const FLUSHING: Row = { ...LIVE, gotOutcome: "ending", brokeRule: "held" };
 const BACKING_OFF: Row = { ...LIVE, giveUp: "abandoned", endRetries: "abandoned" };
-const ENDING: Row = { fellQuiet: "given up", returnedLate: "ended", stop: "stopped" };
+const ENDING: Row = { abortedAttemptsEnded: "given up", returnedLate: "ended", stop: "stopped" };
 
 /** An occurrence that a row lacks changes nothing. */
 const TABLE: Record<Name, Row> = {
   "queued": { ...QUEUED, endRetries: "queued, last" },
-  "queued, last": { ...QUEUED, cleared: "running, last" },
+  "queued, last": { ...QUEUED, mayStart: "running, last" },
   "queued again": { ...QUEUED, endRetries: "giving up" },
   "running": { ...LIVE, attemptEnded: "flushing", giveUp: "aborting", endRetries: "running, last" },
   "running, last": { ...LIVE, attemptEnded: "flushing, last", giveUp: "aborting" },
@@ -91,14 +91,14 @@ const TABLE: Record<Name, Row> = {
   "failed, long": { ...LIVE, failureStored: "dozing", endRetries: "giving up" },
   "failed, bad backoff": { ...LIVE, failureStored: "held" },
   "failed, last": { ...LIVE, failureStored: "giving up", endRetries: "giving up" },
-  "pausing": { ...BACKING_OFF, pauseEnded: "due" },
-  "dozing": { ...BACKING_OFF, pauseEnded: "asleep" },
-  "asleep": { ...BACKING_OFF, pauseEnded: "due" },
+  "pausing": { ...BACKING_OFF, backoffEnded: "due" },
+  "dozing": { ...BACKING_OFF, backoffEnded: "asleep" },
+  "asleep": { ...BACKING_OFF, backoffEnded: "due" },
   "due": { ...BACKING_OFF, gotTurn: "queued again" },
   "held": LIVE,
   "held retry": { ...LIVE, endRetries: "giving up" },
   "abandoned": { gotTurn: "giving up", stop: "stopped" },
-  "ending": { ...ENDING, fellQuiet: "ended" },
+  "ending": { ...ENDING, abortedAttemptsEnded: "ended" },
   "giving up": ENDING,
   "aborting": ENDING,
   "ended": {},

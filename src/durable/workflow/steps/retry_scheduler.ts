@@ -10,25 +10,25 @@ import { Queue } from "../../../base/data/queue.ts";
 import { queueInRootContext } from "../../../base/platform/root_context.ts";
 import { SharedClock } from "../../../base/waiting/shared_clock.ts";
 
-/** The part of a task that {@linkcode RetryPauses} uses. */
-export interface Pausing {
+/** The part of a task that {@linkcode RetryScheduler} uses. */
+export interface RetryingTask {
   readonly step: string;
-  /** The end time and timer of the latest backoff. Only `RetryPauses` sets them; the task may cancel the timer. */
+  /** The end time and timer of the latest backoff. Only `RetryScheduler` sets them; the task may cancel the timer. */
   dueAt: number;
-  pause: ClockTimer | undefined;
+  backoffTimer: ClockTimer | undefined;
   /** Called when the backoff has elapsed. */
-  pauseEnded(): void;
-  /** Called when the task may retry. It counts towards the retry limit until {@linkcode RetryPauses.endTurn}. */
+  backoffEnded(): void;
+  /** Called when the task may retry. It counts towards the retry limit until {@linkcode RetryScheduler.endTurn}. */
   takeTurn(): void;
 }
 
 /** Runs the backoff timers of a run's tasks, and lets a limited number of tasks retry at a time, in FIFO order. */
-export class RetryPauses {
+export class RetryScheduler {
   readonly #clock: Clock;
   readonly #turnsMax: () => number;
-  readonly #ready: Queue<Pausing> = new Queue();
+  readonly #ready: Queue<RetryingTask> = new Queue();
   /** The names of the steps that count towards the limit of concurrent retries. */
-  readonly #awake: Set<string> = new Set();
+  readonly #retrying: Set<string> = new Set();
 
   /** `turnsMax` returns the current limit of concurrent retries. */
   constructor(clock: Clock, turnsMax: () => number) {
@@ -38,15 +38,15 @@ export class RetryPauses {
   }
 
   /** Starts a task's backoff, during which it does not count towards the limit of concurrent retries. */
-  add(task: Pausing, ms: number): void {
+  add(task: RetryingTask, ms: number): void {
     this.endTurn(task.step);
     const delayMs = Math.max(0, ms);
     task.dueAt = this.#clock.now() + delayMs;
-    task.pause = this.#clock.schedule(delayMs, () => task.pauseEnded());
+    task.backoffTimer = this.#clock.schedule(delayMs, () => task.backoffEnded());
   }
 
   /** Queues a task until the limit of concurrent retries allows it to continue. */
-  awaitTurn(task: Pausing): void {
+  awaitTurn(task: RetryingTask): void {
     this.endTurn(task.step);
     this.#ready.push(task);
     this.#giveTurns();
@@ -54,7 +54,7 @@ export class RetryPauses {
 
   /** Stops counting a step towards the limit of concurrent retries, so that the next one can start. */
   endTurn(step: string): void {
-    if (this.#awake.delete(step)) this.#giveTurns();
+    if (this.#retrying.delete(step)) this.#giveTurns();
   }
 
   /** Discards the queued tasks. */
@@ -63,9 +63,9 @@ export class RetryPauses {
   }
 
   #giveTurns(): void {
-    while (this.#ready.length > 0 && this.#awake.size < this.#turnsMax()) {
+    while (this.#ready.length > 0 && this.#retrying.size < this.#turnsMax()) {
       const task = this.#ready.shift()!;
-      this.#awake.add(task.step);
+      this.#retrying.add(task.step);
       // The task must not inherit the async context of the step that freed the capacity.
       queueInRootContext(() => task.takeTurn());
     }

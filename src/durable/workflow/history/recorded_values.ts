@@ -6,27 +6,27 @@
  * @module
  */
 
-import type { Entry, Seen, Stimulus } from "./commands.ts";
+import type { ActivationInput, Entry, RecordedValues } from "./commands.ts";
 
-/** The recorded times and random values, keyed by {@linkcode AT_START} or {@linkcode reactionKey}. */
-export type SeenByReaction = Readonly<Record<string, Seen>>;
+/** The recorded times and random values, keyed by {@linkcode AT_START} or {@linkcode activationKey}. */
+export type RecordedValuesByInput = Readonly<Record<string, RecordedValues>>;
 
 /** The key for values that the code reads before its first outcome or cancel. */
 export const AT_START = "start";
 
 /** Returns the key for values that the code reads after this outcome or cancel. It is unique within a history. */
-export function reactionKey(stimulus: Stimulus & Entry): string {
-  return "settled" in stimulus ? `after ${stimulus.settled.name}` : `cancel ${stimulus.at}`;
+export function activationKey(input: ActivationInput & Entry): string {
+  return "settled" in input ? `after ${input.settled.name}` : `cancel ${input.at}`;
 }
 
 /** Attaches recorded times and random values to the entries that resumed the code, usually the last ones. */
-export function attachSeen(entries: Entry[], seen: SeenByReaction): void {
+export function attachRecordedValues(entries: Entry[], seen: RecordedValuesByInput): void {
   const left = new Map(Object.entries(seen));
   if (left.delete(AT_START) && entries.length > 0) entries[0] = { ...entries[0]!, seenAtStart: seen[AT_START] };
   for (let at = entries.length - 1; at >= 0 && left.size > 0; at--) {
     const entry = entries[at]!;
     if ("asked" in entry) continue;
-    const key = reactionKey(entry);
+    const key = activationKey(entry);
     if (left.delete(key)) entries[at] = { ...entry, seen: seen[key] };
   }
 }

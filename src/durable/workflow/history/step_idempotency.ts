@@ -14,21 +14,23 @@ import { type Command, hasUndo, undoIdOf } from "./commands.ts";
 import { type HistoryView, isTerminated } from "./lifecycle.ts";
 
 /** Whether a step or undo may have cached replies that only this workflow needs. Forks never share an undo. */
-export function ownsAnswers({ isTransaction, copiedFrom }: Command, isUndo: boolean): boolean {
+export function ownsIdempotencyRecords({ isTransaction, copiedFrom }: Command, isUndo: boolean): boolean {
   return !isTransaction && (isUndo || copiedFrom === undefined);
 }
 
 /** Lists the cached replies to steps and undos that `terminate` interrupted, to be deleted with the history. */
-export function interruptedAnswers(history: HistoryView): IdempotencyRecordId[] {
+export function interruptedIdempotencyRecords(history: HistoryView): IdempotencyRecordId[] {
   if (!isTerminated(history)) return [];
   const { entries, forks = [] } = history;
   const shared = forks.reduce((most, { copied = Infinity }) => Math.max(most, copied), 0);
   const steps = entries.slice(shared).flatMap((entry) => "asked" in entry && "id" in entry.asked ? entry.asked : []);
   const open = new Set(history.open.map(({ name }) => name));
   const undone = new Set(history.undone);
-  const running = steps.filter((step) => step.kind === "step" && open.has(step.name) && ownsAnswers(step, false));
+  const running = steps.filter((step) =>
+    step.kind === "step" && open.has(step.name) && ownsIdempotencyRecords(step, false)
+  );
   // The first attempt of an undo leaves no trace if its process dies, so any that has not ended may have begun.
-  const undoing = steps.filter((step) => hasUndo(step) && !undone.has(step.name) && ownsAnswers(step, true));
+  const undoing = steps.filter((step) => hasUndo(step) && !undone.has(step.name) && ownsIdempotencyRecords(step, true));
   const keys = [...running.map(({ id }) => id), ...undoing.map(({ id }) => undoIdOf(id))];
   return keys.map((id) => ({ stream: EVERY_ACTOR, id }));
 }

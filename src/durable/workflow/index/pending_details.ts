@@ -11,10 +11,10 @@ import type { HistoryView } from "../history/lifecycle.ts";
 import { taskKey } from "../history/attempt_record.ts";
 
 /** An internal option of `history()` that reports what each unfinished entry is waiting for, as its `outlook`. */
-export const WITH_OUTLOOK: unique symbol = Symbol("with outlook");
+export const WITH_PENDING_DETAILS: unique symbol = Symbol("with outlook");
 
 /** What an unfinished history entry is waiting for. Must be serializable as JSON. */
-export interface Outlook {
+export interface PendingDetails {
   /** For a failing step or undo: the Unix time in ms of the next attempt, or `"running"` during an attempt. */
   readonly nextAttempt?: number | "running" | undefined;
   /** For a pending `receive`: the message types that it accepts. */
@@ -23,17 +23,17 @@ export interface Outlook {
   readonly match?: string | undefined;
 }
 
-/** An entry that was read with {@linkcode WITH_OUTLOOK}. */
-export interface EntryWithOutlook extends HistoryEntry {
-  readonly outlook?: Outlook | undefined;
+/** An entry that was read with {@linkcode WITH_PENDING_DETAILS}. */
+export interface EntryWithDetails extends HistoryEntry {
+  readonly outlook?: PendingDetails | undefined;
 }
 
 /** Reads what an entry is waiting for from the history. Short backoffs are known only to the running workflow. */
-export function storedOutlook(
+export function storedPendingDetails(
   history: HistoryView,
   asked: Command,
   status: HistoryEntry["status"],
-): Outlook | undefined {
+): PendingDetails | undefined {
   if (status === "failing" || status === "undoing") {
     return { nextAttempt: history.tries?.[taskKey(asked.name, status === "undoing")]?.retryAt };
   }
@@ -42,9 +42,9 @@ export function storedOutlook(
 }
 
 /** Annotates the entries of failing steps with their next attempt, as known to the running workflow. */
-export function withNextAttempts<E extends EntryWithOutlook>(
+export function withNextAttempts<E extends EntryWithDetails>(
   entries: readonly E[],
-  nextAttemptOf: (step: string) => Outlook["nextAttempt"],
+  nextAttemptOf: (step: string) => PendingDetails["nextAttempt"],
 ): E[] {
   return entries.map((entry) => {
     const nextAttempt = entry.outlook && entry.kind === "step" ? nextAttemptOf(entry.name) : undefined;
