@@ -8,18 +8,20 @@ import { Collection } from "../collection/collection.ts";
 import { ROWS_PER_READ_MAX } from "../collection/limits.ts";
 import { ADMISSIONS_PER_TURN_MAX } from "./limits.ts";
 import type { Limits } from "./options.ts";
-import { isSameJson } from "./overrides.ts";
+import { isSameJson, type Overridden } from "./overrides.ts";
 
 /** The part of a queue's stored state that {@linkcode QueueRate} uses. The field names must not change. */
 export interface RateTally {
   limits: Limits;
+  /** Set while a limit of the whole queue is overridden. `limits` always has the limits in force. */
+  overridden?: Overridden | undefined;
   /** The total number of admissions and retries that were counted against the rate limit. */
   rated: number;
   /** The number of the oldest admission that is still stored although a lowered rate does not need it. */
   surplusFrom?: number | undefined;
 }
 
-/** Enforces the `rate` of one queue by storing the times of its latest `count` admissions. */
+/** Enforces the `rate` of one queue by storing the times of its latest admissions. */
 export class QueueRate {
   readonly #tally: () => RateTally;
   /** The times of the latest admissions, by sequence number. A retry can book a time in the future. */
@@ -43,11 +45,12 @@ export class QueueRate {
     const tally = this.#tally();
     const { rated, limits: { rate } } = tally;
     if (rate === undefined) return;
-    if (rated >= rate.count) this.#admissions.delete(rated - rate.count);
+    const expired = rated - this.#keptCount;
+    if (expired >= 0) this.#admissions.delete(expired);
     this.#admissions.set(tally.rated++, at);
     // A controller that lowers the rate again and again would otherwise leave rows behind each time.
     for (let count = 0; count < ADMISSIONS_PER_TURN_MAX && tally.surplusFrom !== undefined; count++) {
-      if (tally.surplusFrom >= rated - rate.count) tally.surplusFrom = undefined;
+      if (tally.surplusFrom >= expired) tally.surplusFrom = undefined;
       else this.#admissions.delete(tally.surplusFrom++);
     }
   }
@@ -57,7 +60,7 @@ export class QueueRate {
     const tally = this.#tally();
     const { rated, limits: { rate } } = tally;
     if (isSameJson(before, rate)) return;
-    if (before !== undefined && (rate?.count ?? 0) < before.count) {
+    if (before !== undefined && this.#keptCount < before.count) {
       tally.surplusFrom ??= Math.max(0, rated - before.count);
     }
     if ((this.#admissions.get(rated - 1) ?? now) <= now) return;
@@ -65,5 +68,11 @@ export class QueueRate {
     for (const [number, at] of this.#admissions.range({ reverse: true, limit: ROWS_PER_READ_MAX })) {
       if (at > now) this.#admissions.set(number, now);
     }
+  }
+
+  /** How many admissions stay stored. A hosted rate needs its whole window again when its override is removed. */
+  get #keptCount(): number {
+    const { limits, overridden } = this.#tally();
+    return Math.max(limits.rate?.count ?? 0, overridden?.hosted.rate?.count ?? 0);
   }
 }
