@@ -59,6 +59,60 @@ test("one group can have a rate in a queue without groupRate", () => {
   });
 });
 
+test("short jobs are not pre-admitted beyond their group's own rate", () => {
+  const meter = new Meter();
+  const code: Code = (tenant, { step }) => step("work", () => meter.work(tenant, 10));
+  return meter.live({ concurrency: 2 }, async (entities, clock) => {
+    await entities.limitQueue(Jobs, { groupRate: { count: 5, per: MINUTE } }, { group: "slow" });
+    await startJobs(entities, { slow: 15, fast: 15 });
+    await clock.advance(MINUTE / 2);
+    assertEquals({ slow: meter.count("slow"), fast: meter.count("fast") }, { slow: 5, fast: 15 });
+  }, code);
+});
+
+test("a group that a new period moves to a full rate window does not block other groups", () => {
+  const meter = new Meter();
+  return meter.live({ groupRate: { count: 1, per: HOUR } }, async (entities, clock) => {
+    await at(entities, "first").start("full");
+    await clock.advance(MINUTE);
+    await entities.pauseQueue(Jobs);
+    const groupRate = { count: 1, per: 2 * HOUR };
+    await entities.limitQueue(Jobs, { groupRate }, { group: "full" });
+    await startJobs(entities, { full: 1, other: 1 });
+    await clock.advance(MINUTE);
+    await entities.limitQueue(Jobs, { groupRate });
+    await entities.resumeQueue(Jobs);
+    await clock.advance(MINUTE);
+    assertEquals({ full: meter.count("full"), other: meter.count("other") }, { full: 1, other: 1 });
+  });
+});
+
+test('busy: "skip" uses the groupLimit of the group', () => {
+  const meter = new Meter();
+  return meter.live({ groupLimit: 1, busy: "skip" }, async (entities, clock) => {
+    await entities.limitQueue(Jobs, { groupLimit: 2 }, { group: "paid" });
+    await startJobs(entities, { paid: 3, free: 3 });
+    await clock.advance(MINUTE);
+    assertEquals({ paid: meter.count("paid"), free: meter.count("free") }, { paid: 2, free: 1 });
+  });
+});
+
+test("a job that was paused when the rate admitted it obeys the pause of its group once it is resumed", () => {
+  const meter = new Meter();
+  return meter.live({ rate: { count: 1, per: MINUTE } }, async (entities, clock) => {
+    for (const key of ["first", "second"]) await at(entities, key).start("a");
+    await at(entities, "second").pause();
+    await clock.advance(2 * MINUTE);
+    await entities.pauseQueue(Jobs, { group: "a" });
+    await at(entities, "second").resume();
+    await clock.advance(2 * MINUTE);
+    assertEquals(meter.count(), 1);
+    await entities.resumeQueue(Jobs, { group: "a" });
+    await clock.advance(MINUTE);
+    assertEquals(meter.count(), 2);
+  });
+});
+
 test("the pause of a group and the pause of its queue are independent", () => {
   const meter = new Meter();
   return meter.live({}, async (entities, clock) => {
