@@ -1,7 +1,9 @@
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
 import { AskTimeoutError } from "../../../../../mod.ts";
 import { readReceipt } from "../../../../../src/durable/host/receipts.ts";
-import { runOnLocalShard } from "../../../../../src/durable/sharding/routing/shard_task.ts";
+import { performOnReceipt } from "../../../../../src/durable/repair/perform.ts";
+import { runOnLocalShard, Undelivered } from "../../../../../src/durable/sharding/routing/shard_task.ts";
+import type { Turn } from "../../../../../src/durable/store/turn.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { test } from "../../../../support/pure.ts";
 
@@ -19,7 +21,7 @@ function scriptedShard() {
   const run = (request: object, options = {}) =>
     runOnLocalShard(shard as never, { type: "operate", stream: "job/1", ...request } as never, options, clock);
   return {
-    ...{ clock, begun, run },
+    ...{ clock, begun, run, shard },
     names: () => begun.map(({ name }) => name),
     rerun: (more = {}) => run({ operation: { name: "rerun", receipts: ["~repair a 1"] }, ...more }),
   };
@@ -63,6 +65,25 @@ test("a first attempt that arrives after its repeat has ended changes nothing", 
   const late = rerun();
   assertEquals(names(), ["readReceipt", "rerun"]);
   assertEquals(await late, true);
+});
+
+test("a repeat whose shard closes while it reads its receipt is sent to the next owner", async () => {
+  const { begun, rerun, shard } = scriptedShard();
+  const repeat = rerun({ isRepeat: true });
+  shard.isOpen = false;
+  begun[0]!.reject(new Error("Down"));
+  assertInstanceOf(await repeat, Undelivered);
+});
+
+test("the keys that a bulk repair stores expire after two minutes, and not after a day", async () => {
+  let stored: Turn | undefined;
+  const push = (_: string, turn: Turn, done: (outcome: object) => void) => {
+    stored = turn;
+    done({ kind: "stored" });
+  };
+  const operation = { name: "storeReceipt", answer: ["ada"], receipts: ["~request 1", "~repair a 1"] } as const;
+  await performOnReceipt({ now: () => 0, gate: { push } } as never, "job/1", operation);
+  assertEquals(stored!.receipts!.map(({ row }) => row.until), [120_000]);
 });
 
 test("the read of a receipt outlasts a short outage of the store, but not a lasting one", async () => {

@@ -35,6 +35,17 @@ test("wake() ends one wait for each call, also directly after start() and after 
   }, world);
 });
 
+test("overlapping calls of wake() end one sleep, although its name recurs after again()", async () => {
+  const code: Code = async (round, { again, sleep }) => {
+    await sleep(DAY);
+    return again((round as number) + 1);
+  };
+  await live(code, async (job) => {
+    await job.start(1);
+    assertEquals(await Promise.all([job.wake(), job.wake()]), [true, false]);
+  }, { options: STRICT });
+});
+
 test("wake() ends a sleep beside a message or a step only by its name, and never a timeout or a backoff", async () => {
   const codes: Record<string, Code> = {
     approval: (_, { race, receive, sleep }) => race([() => receive("note"), () => sleep(DAY).then(() => "expired")]),
