@@ -19,6 +19,9 @@ class Account extends DurableMethodActor<{ cents: number }> {
   add({ cents }: { cents: number }) {
     return this.state.cents += cents;
   }
+  look() {
+    return this.state.cents += 1;
+  }
 }
 const Accounts = entity<Account>("account");
 const ADD = { action: "send", kind: "account", key: "ada", message: { type: "add", cents: 5 } };
@@ -176,6 +179,17 @@ Deno.test("a request that arrives at two replicas at the same time takes effect 
     assertEquals({ status: one.status, body: one.body }, { status: 200, body: other.body });
   }
   assertEquals({ paid: shop.paid, cents: (await shop.first.post(ADD)).body.reply.value }, { paid: ["0"], cents: 10 });
+});
+
+Deno.test("an actor's message is handled once, even if it has the type of one of Cinema's own reads", async () => {
+  using shop = await service("another replica");
+  assertEquals((await shop.postTwice({ ...ADD, message: { type: "look" } })).reply.value, 1);
+});
+
+Deno.test("a request that has not changed a schedule can read it to say why", async () => {
+  using shop = await service("another replica");
+  const { body } = await shop.first.post({ action: "pause", kind: "payout", schedule: "x" }, { "cinema-request": "1" });
+  assertEquals(body.error, 'Cannot pause the schedule "x": it does not exist');
 });
 
 Deno.test("a request that prolongs a pause gets the same answer at another replica", async () => {
