@@ -1,5 +1,5 @@
 /**
- * Warns when a call uses another declaration of a kind than the hosted one, so that unexpected code would run.
+ * Warns when a call uses a different declaration of a kind than the hosted one, so that unexpected code would run.
  * @module
  */
 

@@ -73,7 +73,7 @@ export class Generation {
     return new Generation(core!, options, parts);
   }
 
-  /** Set once closing has begun, and resolves when it has finished. */
+  /** Set once closing has started. Resolves when closing has finished. */
   get closing(): Promise<void> | undefined {
     return this.#closing;
   }

@@ -21,7 +21,7 @@ import type { OpenStore, SharedOpenStore } from "./open_store.ts";
 export class GuestStore implements OpenStore {
   readonly isGuest = true;
   readonly #shared: SharedOpenStore;
-  /** For each kind that this load has hosted, a bounded wait until the module's first load has hosted it too. */
+  /** For each kind that this load has hosted, a bounded wait until the module's first load has hosted that kind too. */
   readonly #kinds: Map<string, Promise<void>> = new Map();
   readonly #limits: Set<Delay> = new Set();
   #isClosed = false;

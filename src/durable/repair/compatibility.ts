@@ -30,7 +30,7 @@ export type CompatibilityChecker = (entityId: string, store: ShardStore) => Prom
 
 /** Creates the compatibility check for a kind of workflow, which replays each unfinished history. */
 export function workflowChecker(name: string, versions: Versions): CompatibilityChecker {
-  // An empty `JournalHost` suffices: only the journal's handlers use it, and none runs here.
+  // An empty `JournalHost` suffices: only the journal's handlers use it, and no handler runs here.
   const journals = new HostedKind(name, () => new Journal({} as JournalHost), { isBuiltIn: true });
   return async (entityId, store) => {
     const { state, error } = await readActor(journals, entityId, store);
