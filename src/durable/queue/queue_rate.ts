@@ -27,7 +27,7 @@ export class QueueRate {
   /** The times of the latest admissions, by sequence number. A retry can book a time in the future. */
   readonly #admissions: Collection<number, number>;
 
-  /** `tally` returns the state of `actor`. */
+  /** `queueState` returns the stored state of `actor`. */
   constructor(actor: AnyDurable, tally: () => RateTally) {
     this.#tally = tally;
     this.#admissions = new Collection(actor, "admissions");
@@ -48,7 +48,8 @@ export class QueueRate {
     const expired = rated - this.#keptCount;
     if (expired >= 0) this.#admissions.delete(expired);
     this.#admissions.set(tally.rated++, at);
-    // A controller that lowers the rate again and again would otherwise leave rows behind each time.
+    // Delete a few surplus rows. A controller that lowers the rate repeatedly would otherwise leave rows behind each
+    // time.
     for (let count = 0; count < ADMISSIONS_PER_TURN_MAX && tally.surplusFrom !== undefined; count++) {
       if (tally.surplusFrom >= expired) tally.surplusFrom = undefined;
       else this.#admissions.delete(tally.surplusFrom++);

@@ -12,7 +12,7 @@
  * @module
  */
 
-/** These values are stored, so they must not be renamed. */
+/** The state of a workflow under a `concurrency` limit. The values are stored, so they must not be renamed. */
 export type WorkState = "working" | "idle" | "ready";
 
 /** The state of one workflow. `report` is the sequence number of its latest update, to detect stale messages. */
@@ -31,7 +31,10 @@ export interface ReadyWork {
 
 /** How many workflows of a queue or a group are in each state. */
 export interface WorkCounts extends Readonly<Record<WorkState, number>> {
-  /** How many idle workflows are postponed. For display only: it is too high if an older node has requeued some. */
+  /**
+   * How many idle workflows are postponed. For display only: the count is too high if an older node has requeued some
+   * of them.
+   */
   readonly aside?: number;
 }
 
