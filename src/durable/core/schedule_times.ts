@@ -14,11 +14,11 @@ import type { EntitiesCore } from "./core.ts";
 import { SCHEDULES_MEASURED_MAX } from "./limits.ts";
 
 /** Returns the workflow kinds that have stored schedules. */
-export async function scheduledKinds(home: EntityRouter): Promise<readonly string[]> {
+export async function scheduledKinds(router: EntityRouter): Promise<readonly string[]> {
   const kinds = new Set<string>();
   let after: string | undefined;
   while (true) {
-    const keys = await home.keys(SCHEDULES.name, { prefix: "", after, limit: PAGE_ROWS });
+    const keys = await router.keys(SCHEDULES.name, { prefix: "", after, limit: PAGE_ROWS });
     for (const key of keys) kinds.add(kindOf(key));
     if (keys.length < PAGE_ROWS) return [...kinds];
     // "0" is the character after "/", so this skips the other schedules of the last kind.

@@ -5,11 +5,11 @@
 
 import { PAGE_LENGTH } from "../common/limits.ts";
 import type { TellRow } from "../store/turn.ts";
-import type { Pending } from "./delivery_retries.ts";
+import type { DeliveryState } from "./delivery_retries.ts";
 import { DELIVERIES_PER_ACTOR, QUEUED_DELIVERIES_MAX } from "./limits.ts";
 
 /** A tell that this process is delivering. */
-export interface PendingTell extends Pending<TellRow> {
+export interface PendingTell extends DeliveryState<TellRow> {
   /** Whether an earlier delivery may have been committed by the receiver. */
   isInDoubt: boolean;
   /** The previous and next tells in the queue's linked list. */

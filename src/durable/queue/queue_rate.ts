@@ -8,13 +8,13 @@ import { Collection } from "../collection/collection.ts";
 import { ROWS_PER_READ_MAX } from "../collection/limits.ts";
 import { ADMISSIONS_PER_TURN_MAX } from "./limits.ts";
 import type { Limits } from "./options.ts";
-import { isSameJson, type Overridden } from "./overrides.ts";
+import { isSameJson, type OverrideRecord } from "./overrides.ts";
 
 /** The part of a queue's stored state that {@linkcode QueueRate} uses. The field names must not change. */
-export interface RateTally {
+export interface QueueRateState {
   limits: Limits;
   /** Set while a limit of the whole queue is overridden. `limits` always has the limits in force. */
-  overridden?: Overridden | undefined;
+  overridden?: OverrideRecord | undefined;
   /** The total number of admissions and retries that were counted against the rate limit. */
   rated: number;
   /** The number of the oldest admission that is still stored although a lowered rate does not need it. */
@@ -23,46 +23,46 @@ export interface RateTally {
 
 /** Enforces the `rate` of one queue by storing the times of its latest admissions. */
 export class QueueRate {
-  readonly #tally: () => RateTally;
+  readonly #queueState: () => QueueRateState;
   /** The times of the latest admissions, by sequence number. A retry can book a time in the future. */
   readonly #admissions: Collection<number, number>;
 
   /** `queueState` returns the stored state of `actor`. */
-  constructor(actor: AnyDurable, tally: () => RateTally) {
-    this.#tally = tally;
+  constructor(actor: AnyDurable, queueState: () => QueueRateState) {
+    this.#queueState = queueState;
     this.#admissions = new Collection(actor, "admissions");
   }
 
   /** The time from which the rate allows the next admission. */
   get allowedAt(): number {
-    const { rated, limits: { rate } } = this.#tally();
+    const { rated, limits: { rate } } = this.#queueState();
     if (rate === undefined || rated < rate.count) return -Infinity;
     return (this.#admissions.get(rated - rate.count) ?? -Infinity) + rate.per;
   }
 
   /** Counts an admission or a retry at the time `at` against the rate limit, if there is one. */
   count(at: number): void {
-    const tally = this.#tally();
-    const { rated, limits: { rate } } = tally;
+    const queueState = this.#queueState();
+    const { rated, limits: { rate } } = queueState;
     if (rate === undefined) return;
-    const expired = rated - this.#keptCount;
+    const expired = rated - this.#retainedCount;
     if (expired >= 0) this.#admissions.delete(expired);
-    this.#admissions.set(tally.rated++, at);
+    this.#admissions.set(queueState.rated++, at);
     // Delete a few surplus rows. A controller that lowers the rate repeatedly would otherwise leave rows behind each
     // time.
-    for (let count = 0; count < ADMISSIONS_PER_TURN_MAX && tally.surplusFrom !== undefined; count++) {
-      if (tally.surplusFrom >= expired) tally.surplusFrom = undefined;
-      else this.#admissions.delete(tally.surplusFrom++);
+    for (let count = 0; count < ADMISSIONS_PER_TURN_MAX && queueState.surplusFrom !== undefined; count++) {
+      if (queueState.surplusFrom >= expired) queueState.surplusFrom = undefined;
+      else this.#admissions.delete(queueState.surplusFrom++);
     }
   }
 
   /** Adapts the window after a change of the overrides. `before` is the rate that was in force until `now`. */
   changedFrom(before: Limits["rate"], now: number): void {
-    const tally = this.#tally();
-    const { rated, limits: { rate } } = tally;
+    const queueState = this.#queueState();
+    const { rated, limits: { rate } } = queueState;
     if (isSameJson(before, rate)) return;
-    if (before !== undefined && this.#keptCount < before.count) {
-      tally.surplusFrom ??= Math.max(0, rated - before.count);
+    if (before !== undefined && this.#retainedCount < before.count) {
+      queueState.surplusFrom ??= Math.max(0, rated - before.count);
     }
     if ((this.#admissions.get(rated - 1) ?? now) <= now) return;
     // Treat the times that were booked under the earlier rate as past, or no job could begin before the last of them.
@@ -72,8 +72,8 @@ export class QueueRate {
   }
 
   /** How many admissions stay stored. A hosted rate needs its whole window again when its override is removed. */
-  get #keptCount(): number {
-    const { limits, overridden } = this.#tally();
+  get #retainedCount(): number {
+    const { limits, overridden } = this.#queueState();
     return Math.max(limits.rate?.count ?? 0, overridden?.hosted.rate?.count ?? 0);
   }
 }

@@ -36,7 +36,7 @@ export interface QueuedJob extends JobRequest, Readonly<Record<SlotName, JobSlot
   readonly isThrottled?: true | undefined;
   /** Set for an admitted job that counts toward a `concurrency`, or that was postponed and has released its slots. */
   readonly work?: Work | undefined;
-  /** The job's original priority while it is moved to the front of the queue; see {@linkcode goingFirst}. */
+  /** The job's original priority while it is moved to the front of the queue; see {@linkcode withTopPriority}. */
   readonly ownPriority?: number;
   /** How many times the job was requeued after a draining shard had postponed its start. */
   readonly postponements?: number;
@@ -56,7 +56,7 @@ export type Rank = readonly [needsSlot: number, priority: number];
  * indexes, named as in {@linkcode SLOTS}, hold the jobs that are waiting to borrow that slot.
  */
 export const ORDERS = {
-  /** Admitted jobs that are working, by group; see {@linkcode isAtWork}. */
+  /** Admitted jobs that are working, by group; see {@linkcode isWorking}. */
   atWork: "running",
   /** Admitted jobs that are idle or waiting to resume, by group. */
   resting: "resting",
@@ -88,7 +88,7 @@ export function isActive({ isReplaced, groupSlot }: QueuedJob): boolean {
 }
 
 /** Whether a job is admitted, and is neither idle nor waiting to resume. */
-export function isAtWork({ isRunning = false, work }: QueuedJob): boolean {
+export function isWorking({ isRunning = false, work }: QueuedJob): boolean {
   return isRunning && (work === undefined || work.is === "working");
 }
 
@@ -98,11 +98,11 @@ export function isOwn({ isHeld = false, from }: JobSlot): boolean {
 }
 
 /** Returns a copy of the job with top priority, which it keeps until it runs. Older nodes honor that order too. */
-export function goingFirst(job: QueuedJob): QueuedJob {
+export function withTopPriority(job: QueuedJob): QueuedJob {
   return { ...job, priority: -Number.MAX_VALUE, ownPriority: job.ownPriority ?? job.priority };
 }
 
-/** Undoes {@linkcode goingFirst}. */
+/** Undoes {@linkcode withTopPriority}. */
 export function withOwnPriority(job: QueuedJob): QueuedJob {
   if (job.ownPriority === undefined) return job;
   const { ownPriority, ...rest } = job;
@@ -118,7 +118,7 @@ export function orderKeysOf(job: QueuedJob | undefined): OrderKey[] {
   if (job === undefined) return [];
   const { group, priority, startedAt, serial, slot, groupSlot, work } = job;
   if (job.isRunning) {
-    const order = isAtWork(job) ? ORDERS.atWork : ORDERS.resting;
+    const order = isWorking(job) ? ORDERS.atWork : ORDERS.resting;
     const admitted = [order, group, isActive(job) ? 0 : 1, startedAt, serial];
     if (work?.is !== "ready") return [admitted];
     const returning = [ORDERS.returning, group, priority, work.placeAt, serial];

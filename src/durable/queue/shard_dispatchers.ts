@@ -9,7 +9,7 @@ import type { TellPacer } from "../host/features.ts";
 import type { Operation, OperationRoutes } from "../host/routes.ts";
 import type { Shard } from "../host/shard.ts";
 import { entityIdOf, keyOf, kindOf } from "../store/turn.ts";
-import { HURRIED_MAX, QUEUE_LAG_MS } from "./limits.ts";
+import { EXPEDITED_MAX, QUEUE_LAG_MS } from "./limits.ts";
 import { type ChangeWork, type JobId, type Leave, QUEUE_KIND, type TakeSlot } from "./messages.ts";
 import { SlotDispatcher } from "./slot_dispatcher.ts";
 
@@ -46,7 +46,7 @@ export class ShardDispatchers implements TellPacer {
     let dispatcher = this.#dispatchers.get(kind);
     if (dispatcher === undefined) this.#dispatchers.set(kind, dispatcher = new SlotDispatcher(this.#shard.clock));
     // Turn pre-admission off, because the outbox of a closing shard delivers no more messages.
-    if (!this.#shard.isOpen) dispatcher.rest();
+    if (!this.#shard.isOpen) dispatcher.startCooldown();
     return dispatcher;
   }
 
@@ -61,7 +61,7 @@ export class ShardDispatchers implements TellPacer {
   }
 
   reset(): void {
-    for (const dispatcher of this.#dispatchers.values()) dispatcher.rest();
+    for (const dispatcher of this.#dispatchers.values()) dispatcher.startCooldown();
     this.#dispatchers.clear();
   }
 
@@ -69,7 +69,7 @@ export class ShardDispatchers implements TellPacer {
   perform(kind: string, operation: DispatcherOperation): void {
     const dispatcher = this.of(kind);
     if (operation.name === "desk.returnPass") dispatcher.returnPass(operation.job);
-    else if (dispatcher.hurried.length < HURRIED_MAX) dispatcher.hurried.push(operation.tell);
+    else if (dispatcher.expedited.length < EXPEDITED_MAX) dispatcher.expedited.push(operation.tell);
   }
 
   /** Tells the queue's dispatcher, on whichever node, that a job of this shard no longer needs its slot. */
@@ -82,7 +82,7 @@ export class ShardDispatchers implements TellPacer {
    * otherwise be freed until every `join` was handled. The queue handles one copy with each `join`, and the original
    * message later has no effect.
    */
-  hurry(kind: string, tell: Leave | ChangeWork): void {
+  expedite(kind: string, tell: Leave | ChangeWork): void {
     const { deliveries: { tells }, now } = this.#shard;
     if (tells.hasEarlier(entityIdOf(QUEUE_KIND, kind), now() - QUEUE_LAG_MS)) {
       this.#send(kind, { name: "desk.hurry", tell });

@@ -48,9 +48,9 @@ export const FIRST_WORK: Work = { is: "working", report: 0 };
  * The state of a postponed workflow: it cannot start on its node, and has released its slots until it sends `rebook`. A
  * queue without a `concurrency` stores it too, so that an older node also makes the workflow wait for new slots.
  */
-export const ASIDE: Work = { is: "idle", report: 0, isAside: true };
+export const POSTPONED_WORK: Work = { is: "idle", report: 0, isAside: true };
 
-export function isAside(work: Work | undefined): boolean {
+export function isPostponed(work: Work | undefined): boolean {
   return work?.is === "idle" && work.isAside === true;
 }
 
@@ -60,7 +60,7 @@ export function recount(
   before: Work | undefined,
   after: Work | undefined,
 ): WorkCounts | undefined {
-  const aside = Number(isAside(after)) - Number(isAside(before));
+  const aside = Number(isPostponed(after)) - Number(isPostponed(before));
   if (before?.is === after?.is && aside === 0) return counts;
   const next = { ...counts ?? NO_WORK };
   if (aside !== 0) next.aside = (next.aside ?? 0) + aside;

@@ -9,7 +9,7 @@ import type { Kind } from "../common/kind.ts";
 import type { Generation } from "./generation.ts";
 
 /** Warns when a program calls a kind through a different declaration than the one that it has hosted. */
-export class DeclaredTwice {
+export class DuplicateDeclarationCheck {
   readonly #own: Generation;
   /** The function of each hosted workflow whose declaration includes its code, by kind name. */
   readonly #codes: Map<string, unknown> = new Map();

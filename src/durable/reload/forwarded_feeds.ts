@@ -23,29 +23,29 @@ import type { Generation } from "./generation.ts";
 
 /** Forwards subscriptions to the entities that currently serve the store, across hot reloads. */
 export class ForwardedFeeds implements FeedReaders {
-  readonly #forwarder: ReloadRoutes;
+  readonly #routes: ReloadRoutes;
 
-  constructor(forwarder: ReloadRoutes) {
-    this.#forwarder = forwarder;
+  constructor(routes: ReloadRoutes) {
+    this.#routes = routes;
   }
 
   get isClosed(): boolean {
-    return !this.#forwarder.isBetween && this.#forwarder.core.feeds.isClosed;
+    return !this.#routes.isBetween && this.#routes.core.feeds.isClosed;
   }
 
   get failure(): Error | undefined {
-    return this.#forwarder.core.feeds.failure;
+    return this.#routes.core.feeds.failure;
   }
 
   /** Checks against the original core, because `state` is a class from the code that opened these entities. */
   checkFollowable(kind: Kind, state: abstract new (...args: never) => object): void {
-    this.#forwarder.own.feeds.checkFollowable(kind, state);
+    this.#routes.own.feeds.checkFollowable(kind, state);
   }
 
   follow(kind: Kind, key: string, start: SubscriptionStart, sink: EventSink): EventSubscription {
     checkStart(kind, start);
     let { after } = start;
-    const lasting = new LastingSubscription(this.#forwarder, { kind, key, sink }, (feeds, ended) => {
+    const subscription = new ReloadableSubscription(this.#routes, { kind, key, sink }, (feeds, ended) => {
       return feeds.follow(kind, key, { ...start, after }, {
         room: () => sink.room(),
         events: (batch, version) => (after = batch.cursor, sink.events(batch, version)),
@@ -53,41 +53,41 @@ export class ForwardedFeeds implements FeedReaders {
         ended,
       });
     });
-    return { wake: () => lasting.current?.wake(), close: () => lasting.close() };
+    return { wake: () => subscription.current?.wake(), close: () => subscription.close() };
   }
 
   /** Presence does not survive a hot reload: the subscription ends, and the client joins again. */
   join(kind: Kind, key: string, text: string | undefined, sink: PresenceSink): Omit<PresenceSubscription, "id"> {
-    const lasting = new LastingSubscription(
-      this.#forwarder,
+    const subscription = new ReloadableSubscription(
+      this.#routes,
       { kind, key, sink },
       (feeds) => feeds.join(kind, key, text, sink),
     );
     return {
-      set: (next) => (text = next, lasting.current?.set(next)),
-      whole: () => lasting.current!.whole(),
-      close: () => lasting.close(),
+      set: (next) => (text = next, subscription.current?.set(next)),
+      whole: () => subscription.current!.whole(),
+      close: () => subscription.close(),
     };
   }
 
   watch(kind: Kind, key: string, sink: ChangeSink): FeedSubscription {
-    return new LastingSubscription(this.#forwarder, { kind, key, sink }, (feeds, ended) => {
+    return new ReloadableSubscription(this.#routes, { kind, key, sink }, (feeds, ended) => {
       return feeds.watch(kind, key, { changed: () => sink.changed(), published: sink.published, ended });
     });
   }
 
   query(kind: Kind, key: string, message: AnyMessage, options?: SendOptions): Promise<unknown> {
-    const forwarder = this.#forwarder;
-    return forwarder.call(kind.name, options, (on) => {
-      return forwarder.replyFrom(on, on.core.feeds.query(kind, key, forwarder.messageFor(on, message), options));
+    const routes = this.#routes;
+    return routes.call(kind.name, options, (on) => {
+      return routes.replyFrom(on, on.core.feeds.query(kind, key, routes.messageFor(on, message), options));
     });
   }
 }
 
 /** A subscription that survives hot reloads. It subscribes once its kind is hosted, and again after each reload. */
-class LastingSubscription<S extends FeedSubscription> implements FeedSubscription {
+class ReloadableSubscription<S extends FeedSubscription> implements FeedSubscription {
   current: S | undefined;
-  readonly #forwarder: ReloadRoutes;
+  readonly #routes: ReloadRoutes;
   readonly #kind: string;
   readonly #sink: Sink;
   readonly #subscribe: (feeds: FeedSubscriptions, ended: Sink["ended"]) => S;
@@ -95,12 +95,12 @@ class LastingSubscription<S extends FeedSubscription> implements FeedSubscriptio
   #isClosed = false;
 
   constructor(
-    forwarder: ReloadRoutes,
+    routes: ReloadRoutes,
     { kind, key, sink }: { readonly kind: Kind; readonly key: string; readonly sink: Sink },
     subscribe: (feeds: FeedSubscriptions, ended: Sink["ended"]) => S,
   ) {
     checkKey(key);
-    this.#forwarder = forwarder;
+    this.#routes = routes;
     this.#kind = kind.name;
     this.#sink = sink;
     this.#subscribe = subscribe;
@@ -114,9 +114,9 @@ class LastingSubscription<S extends FeedSubscription> implements FeedSubscriptio
 
   #open(): void {
     if (this.#isClosed) return;
-    const delay = this.#forwarder.delayOf(this.#kind);
+    const delay = this.#routes.delayOf(this.#kind);
     if (delay !== undefined) return this.#openAfter(delay);
-    const generation = this.#forwarder.current;
+    const generation = this.#routes.current;
     if (generation === this.#generation) return this.#sink.ended();
     this.#generation = generation;
     // Workflow outputs are a built-in kind, which the reloaded entities host only on demand.

@@ -36,7 +36,7 @@ export class Generation {
   readonly #parts: AsyncDisposableStack;
   #calls = 0;
   #idle: PromiseWithResolvers<void> | undefined;
-  readonly #answered = (): void => {
+  readonly #onCallEnded = (): void => {
     if (--this.#calls > 0) return;
     this.#idle?.resolve();
     this.#idle = undefined;
@@ -86,7 +86,7 @@ export class Generation {
   /** Starts a projection whose calls {@linkcode Generation.isCalling} recognizes. */
   project({ into, ...args }: ProjectionArgs): Projection {
     const inProjection = this.#inProjection ??= newAsyncVariable();
-    return this.core.project({ ...args, into: (...told) => inProjection.run(true, () => into(...told)) });
+    return this.core.project({ ...args, into: (...batch) => inProjection.run(true, () => into(...batch)) });
   }
 
   /** Wraps a message in the `Delivery` class of this generation's copy of the library. */
@@ -103,7 +103,7 @@ export class Generation {
   track<R>(call: (generation: Generation) => Promise<R>): Promise<R> {
     const reply = call(this);
     this.#calls++;
-    reply.then(this.#answered, this.#answered);
+    reply.then(this.#onCallEnded, this.#onCallEnded);
     return reply;
   }
 

@@ -23,7 +23,7 @@ export class GuestStore implements OpenStore {
   readonly #shared: SharedOpenStore;
   /** For each kind that this load has hosted, a bounded wait until the module's first load has hosted that kind too. */
   readonly #kinds: Map<string, Promise<void>> = new Map();
-  readonly #limits: Set<Delay> = new Set();
+  readonly #timeouts: Set<Delay> = new Set();
   #isClosed = false;
 
   constructor(shared: SharedOpenStore) {
@@ -46,36 +46,41 @@ export class GuestStore implements OpenStore {
     return this.#lacks(kind) || this.#shared.expects(kind);
   }
 
-  install<R>(standIn: Generation, install: (into: Generation) => R): R {
-    const result = install(standIn);
-    for (const kind of standIn.hostedAfter.keys()) {
-      if (!this.#kinds.has(kind)) this.#kinds.set(kind, this.#until(() => this.latest.core.hosted.has(kind), kind));
+  install<R>(placeholder: Generation, install: (into: Generation) => R): R {
+    const result = install(placeholder);
+    for (const kind of placeholder.hostedAfter.keys()) {
+      if (!this.#kinds.has(kind)) {
+        this.#kinds.set(
+          kind,
+          this.#waitUntilRunning(() => this.latest.core.hosted.has(kind), kind),
+        );
+      }
     }
     return result;
   }
 
-  projectionFor(standIn: Projection): Projection {
-    const { name } = standIn;
+  projectionFor(placeholder: Projection): Projection {
+    const { name } = placeholder;
     const running = (): Projection | undefined => this.latest.core.projections.get(name);
-    const started = this.#until(() => running() !== undefined, name);
+    const started = this.#waitUntilRunning(() => running() !== undefined, name);
     return {
       name,
       get status() {
-        return (running() ?? standIn).status;
+        return (running() ?? placeholder).status;
       },
       caughtUp: () => started.then(() => running()?.caughtUp() ?? Promise.reject(notRunning(name))),
       skip: (id) => running()?.skip(id) ?? false,
       async [Symbol.asyncDispose]() {
-        await Promise.all([standIn[Symbol.asyncDispose](), running()?.[Symbol.asyncDispose]()]);
+        await Promise.all([placeholder[Symbol.asyncDispose](), running()?.[Symbol.asyncDispose]()]);
       },
     };
   }
 
   /** Closes only the placeholder. If the running entities are also closing, as on a signal, waits for them. */
-  async close(standIn: Generation): Promise<void> {
+  async close(placeholder: Generation): Promise<void> {
     this.#isClosed = true;
-    for (const limit of this.#limits) limit.end();
-    await standIn.close(0);
+    for (const limit of this.#timeouts) limit.end();
+    await placeholder.close(0);
     await this.latest.closing;
   }
 
@@ -90,14 +95,14 @@ export class GuestStore implements OpenStore {
   }
 
   /** Waits until the module's first load runs a kind or a projection too, and warns if it does not in time. */
-  async #until(isRunning: () => boolean, name: string): Promise<void> {
+  async #waitUntilRunning(isRunning: () => boolean, name: string): Promise<void> {
     if (isRunning()) return;
     const limit = new Delay(systemClock, RELOAD_HOSTING_MS);
-    this.#limits.add(limit);
+    this.#timeouts.add(limit);
     const isOver = limit.over.then(() => true);
     while (!isRunning() && !await Promise.race([this.#shared.changed, isOver]));
     limit.end();
-    this.#limits.delete(limit);
+    this.#timeouts.delete(limit);
     if (!isRunning() && !this.#isClosed) warn("kind-not-running", name, notRunning(name).message);
   }
 }

@@ -37,7 +37,7 @@ export function workflowChecker(name: string, versions: Versions): Compatibility
     const history = state as HistoryView | undefined;
     if (history === undefined || !isUnderWay(history)) return error;
     try {
-      return (await holdOf(keyOf(entityId), history, versions))?.message;
+      return (await holdErrorOf(keyOf(entityId), history, versions))?.message;
     } catch (error) {
       return (error instanceof HeldError ? error : new HeldError("it has failed", error)).message;
     }
@@ -51,7 +51,7 @@ export function actorChecker(kind: HostedKind): CompatibilityChecker {
     const { loaded, state, error, warnings } = await readActor(kind, entityId, store);
     if (error !== undefined || warnings.length > 0) return error ?? warnings[0];
     try {
-      if (state !== undefined) start(kind, state);
+      if (state !== undefined) runStartHooks(kind, state);
     } catch (cause) {
       return `Its constructor or started() fails on its state: ${describe(cause)}`;
     }
@@ -70,7 +70,7 @@ export function actorChecker(kind: HostedKind): CompatibilityChecker {
 }
 
 /** Runs the actor's constructor and `started` hook on `state`, as loading the actor would. */
-function start(kind: HostedKind, state: object): void {
+function runStartHooks(kind: HostedKind, state: object): void {
   const fresh = kind.make();
   const actor = hasReadState(fresh) ? constructWithState(state, kind.make) : fresh;
   restoreState(actor, state);
@@ -110,10 +110,10 @@ async function unreadableRow(
 }
 
 /** Replays a workflow as a resuming `Run` would, but stores nothing. Returns the error that would hold it, if any. */
-async function holdOf(key: string, history: HistoryView, versions: Versions): Promise<HeldError | undefined> {
+async function holdErrorOf(key: string, history: HistoryView, versions: Versions): Promise<HeldError | undefined> {
   const { entries, heard, arrivals = [] } = history;
-  let stray: HeldError | undefined;
-  const misplaced = (error: HeldError) => void (stray ??= error);
+  let misplacedError: HeldError | undefined;
+  const misplaced = (error: HeldError) => void (misplacedError ??= error);
   const stored = { beginning: history, entries, summary: summaryOf(history), hasCodeEnded: hasCodeEnded(history) };
   const replay = await replayHistory(versions, stored, {
     key,
@@ -130,5 +130,5 @@ async function holdOf(key: string, history: HistoryView, versions: Versions): Pr
   await replay.conclude(false);
   // In a workflow that is being cancelled, a failure counts only if the replay has reached the cancellation.
   if (phaseOf(history) === "cancelling") return replay.hasSeenCancel ? replay.failure : undefined;
-  return replay.failure ?? stray;
+  return replay.failure ?? misplacedError;
 }

@@ -10,7 +10,7 @@ import type { Loaded, ShardStore } from "../store/store.ts";
 import { describe } from "../workflow/api/errors.ts";
 
 /** The result of reading a stored actor with the current code. */
-export interface ReadActor {
+export interface ActorReadResult {
   readonly loaded: Loaded;
   /** Undefined if the actor has no stored state, or the state is unreadable. */
   readonly state: object | undefined;
@@ -23,7 +23,7 @@ export interface ReadActor {
 }
 
 /** Reads a stored actor. Unreadable data is reported in the result, so this rejects only if the store fails. */
-export async function readActor(kind: HostedKind, entityId: string, store: ShardStore): Promise<ReadActor> {
+export async function readActor(kind: HostedKind, entityId: string, store: ShardStore): Promise<ActorReadResult> {
   const loaded = await store.load(entityId);
   const warnings: string[] = [];
   const unreadable = (_: string, what: string, error: unknown) => warnings.push(describe(new HeldBy(what, error)));

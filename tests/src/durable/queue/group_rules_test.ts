@@ -3,7 +3,7 @@
 import { assertEquals, assertGreater, assertLess, assertRejects } from "@std/assert";
 import { ROWS_PER_READ_MAX } from "../../../../src/durable/collection/limits.ts";
 import { type Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
-import { QUEUE_LOOK_AHEAD, QUEUE_SWEEP_ROWS } from "../../../../src/durable/queue/limits.ts";
+import { QUEUE_SEARCH_MAX, QUEUE_SWEEP_ROWS } from "../../../../src/durable/queue/limits.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
 import { longTest } from "../../../support/long.ts";
@@ -220,13 +220,13 @@ test("oldestMs leaves paused groups out, even behind a long paused backlog", () 
   new Meter().live({}, async (entities, clock) => {
     await entities.pauseQueue(Jobs, { group: "debtor" });
     await entities.pauseQueue(Jobs);
-    await startJobs(entities, { debtor: QUEUE_LOOK_AHEAD + 1 });
+    await startJobs(entities, { debtor: QUEUE_SEARCH_MAX + 1 });
     await clock.advance(HOUR);
     assertEquals((await entities.queue(Jobs)).oldestMs, 0);
     await startJobs(entities, { other: 1 });
     await clock.advance(MINUTE);
     const { oldestMs, waiting } = await entities.queue(Jobs);
-    assertEquals({ oldestMs, waiting }, { oldestMs: MINUTE, waiting: QUEUE_LOOK_AHEAD + 2 });
+    assertEquals({ oldestMs, waiting }, { oldestMs: MINUTE, waiting: QUEUE_SEARCH_MAX + 2 });
   }));
 
 test("queue() lists paused groups first, and releasing what it lists finds all groups, also shortened ones", () =>

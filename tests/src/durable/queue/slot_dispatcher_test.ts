@@ -1,7 +1,7 @@
 // Tests which prefetched jobs a queue's slot dispatcher allows to run, and which it requeues.
 
 import { assertEquals } from "@std/assert";
-import { AHEAD } from "../../../../src/durable/queue/limits.ts";
+import { PRE_ADMISSION } from "../../../../src/durable/queue/limits.ts";
 import type { JobRequest } from "../../../../src/durable/queue/messages.ts";
 import { SlotDispatcher } from "../../../../src/durable/queue/slot_dispatcher.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
@@ -35,10 +35,10 @@ test("SlotDispatcher grants a free slot to the first job exactly once, and only 
 
 test("SlotDispatcher recalls pre-admitted jobs that wait too long, and those whose admission was being committed", async () => {
   const { dispatcher, clock, states } = deskWith("a1");
-  await clock.advance(AHEAD.waitMs);
+  await clock.advance(PRE_ADMISSION.waitMs);
   dispatcher.update({ spare: 0, stopped: [], admitted: [jobOf("a2")] });
   assertEquals([states(), await dispatcher.takePass(jobOf("a2"))], ["a1 recalled, a2 recalled", false]);
-  for (const [ms, window] of [[AHEAD.restMs - 1, 0], [1, 2 + 4]] as const) {
+  for (const [ms, window] of [[PRE_ADMISSION.restMs - 1, 0], [1, 2 + 4]] as const) {
     await clock.advance(ms);
     dispatcher.ended();
     dispatcher.ended();

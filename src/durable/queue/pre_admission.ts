@@ -8,16 +8,16 @@ import type { Shard } from "../host/shard.ts";
 import type { JobRequest, StoredStatus, TakeSlot } from "./messages.ts";
 import type { Limits } from "./options.ts";
 import { dispatchersIn } from "./shard_dispatchers.ts";
-import type { AheadJob, SlotDispatcher } from "./slot_dispatcher.ts";
+import type { PreAdmittedJob, SlotDispatcher } from "./slot_dispatcher.ts";
 
 /** The `at` that makes a pre-admitted job's `takeSlot` look expired. It is negative, because test clocks start at 0. */
-const LONG_AGO = -1e9;
+const EXPIRED_AT = -1e9;
 
 /**
  * Whether a queue may pre-admit jobs. Any limit other than `concurrency` would count a job that has not started. A
  * `concurrency` of 1 is excluded because a job whose final commit was lost would run again after its successor.
  */
-export function admitsAhead({ concurrency = 1, limit, groupLimit, rate, groupRate }: Limits): boolean {
+export function allowsPreAdmission({ concurrency = 1, limit, groupLimit, rate, groupRate }: Limits): boolean {
   return concurrency > 1 && (limit ?? groupLimit ?? rate ?? groupRate) === undefined;
 }
 
@@ -27,22 +27,26 @@ export function dispatcherOf(ctx: TurnContext): SlotDispatcher {
 }
 
 /** Calls `tell` with the queue's slot dispatcher if and when the current turn is committed. */
-export function notifyDispatcher(ctx: TurnContext, tell: (dispatcher: SlotDispatcher) => void): void {
-  (ctx.open("tell the desk").onStored ??= []).push(() => tell(dispatcherOf(ctx)));
+export function notifyDispatcher(ctx: TurnContext, notify: (dispatcher: SlotDispatcher) => void): void {
+  (ctx.open("tell the desk").onStored ??= []).push(() => notify(dispatcherOf(ctx)));
 }
 
 /** Stores the `takeSlot` message of a pre-admitted job. The dispatcher delays it until a slot is free. */
-export function tellAhead({ key, startedAt }: JobRequest, ctx: TurnContext, more?: Partial<TakeSlot>): void {
-  ctx.tell<TakeSlot>({ name: ctx.key }, key, { type: "takeSlot", startedAt, at: LONG_AGO, isAhead: true, ...more });
+export function sendPreAdmission({ key, startedAt }: JobRequest, ctx: TurnContext, more?: Partial<TakeSlot>): void {
+  ctx.tell<TakeSlot>({ name: ctx.key }, key, { type: "takeSlot", startedAt, at: EXPIRED_AT, isAhead: true, ...more });
 }
 
 /** Corrects a status for pre-admitted `jobs` that are not running: they count as waiting, or not at all if done. */
-export function statusWithout(status: StoredStatus, jobs: readonly AheadJob[], now: number): StoredStatus {
-  const corrected = <F extends { running: number; waiting: number }>(figures: F, own: readonly AheadJob[]): F => {
+export function statusWithoutPreAdmitted(
+  status: StoredStatus,
+  jobs: readonly PreAdmittedJob[],
+  now: number,
+): StoredStatus {
+  const corrected = <F extends { running: number; waiting: number }>(counts: F, own: readonly PreAdmittedJob[]): F => {
     const done = own.filter(({ state }) => state === "done").length;
     // Cap the count, because the dispatcher does not yet know of admissions that are still being committed.
-    const running = Math.min(figures.running - own.length, status.limits.concurrency!);
-    return { ...figures, running, waiting: figures.waiting + figures.running - running - done };
+    const running = Math.min(counts.running - own.length, status.limits.concurrency!);
+    return { ...counts, running, waiting: counts.waiting + counts.running - running - done };
   };
   const total = corrected(status, jobs);
   const ages = jobs.filter(({ state }) => state !== "done").map(({ request }) => Math.floor(now) - request.startedAt);
