@@ -27,7 +27,15 @@ export const repairs: Checker<Setup, Step> = {
   faults: [...REPLICAS_FAULTS, ...MISHAPS],
   lawsOfFaults: [...SHUTDOWN_LAWS, "a failed repair takes effect at most once"],
   calls: [...VERBS.map((verb) => `WorkflowRef.${verb}`), "Schedule.trigger", "Schedule.backfill"],
-  seeds: { gate: [20, 28, 46, 47, 54, 64, 68, 70], faultless: [4], slow: 200 },
+  seeds: {
+    gate: [350, 351, 356, 384, 406, 432, 454],
+    faultless: [4],
+    slow: 200,
+    found: {
+      98: "A skip of a call took effect although its commit had failed",
+      218: "retry() returned true after a failing step had succeeded",
+    },
+  },
   draw,
   play,
   simplify,

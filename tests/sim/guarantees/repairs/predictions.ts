@@ -23,8 +23,6 @@ const RULES: Readonly<Record<Verb, Rule>> = {
   },
   retry(program, state) {
     if (state.isPaused) return undefined;
-    // The attempt of a skipped step may still be running, and then counts as something to retry.
-    if (isUnderWay(state) && !isAt("pay", program, state) && state.skips.length > 0) return undefined;
     return isAt("pay", program, state) && { ...state, retries: state.retries + 1 };
   },
   skip(program, state, { id }) {
@@ -54,7 +52,11 @@ const RULES: Readonly<Record<Verb, Rule>> = {
     const key = forkKeyOf(move);
     if (!hasEnded(state)) return "rejected";
     if (stage === null) return runAnew(program, { ...state, key });
-    if (stage >= state.begun || stage > state.undoneFrom) return "rejected";
+    if (stage >= state.begun) return "rejected";
+    const undos = program.stages.slice(state.undoneFrom, stage).filter(({ is }) => is === "pay");
+    // An undo that was rejected until a termination has reversed nothing, so a fork may or may not copy its step.
+    if (undos.length === 1 && undos[0]!.undoObstacle === "rejected" && state.reason !== undefined) return undefined;
+    if (undos.length > 0) return "rejected";
     return runFrom(program, { ...state, ...NEW_RUN, key, skips: state.skips.slice(0, stage) }, stage);
   },
   delete(_, state) {
