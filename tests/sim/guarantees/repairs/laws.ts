@@ -1,6 +1,6 @@
 /** What the checker of repairs demands. */
 export const LAWS = {
-  "an answer is true": "A repair says true exactly if it has changed the workflow, and is refused only for a reason.",
+  "an answer is true": "A repair answers what the manual says for the state of the workflow, even if it is resent.",
   "a repair takes effect once": "After each repair, the workflow comes to rest where one such call leads, and stays.",
   "a failed repair takes effect at most once": "After a failure, the workflow is as after one call, or as before it.",
   "a repair fails only in a fault":
