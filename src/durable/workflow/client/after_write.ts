@@ -1,13 +1,14 @@
 /**
- * The outcome of a call that stores something, and then makes a further request.
+ * Corrects the error of a call that has stored something, and then fails in a further request.
  * @module
  */
 
 import { HandlerAbandonedError, MessageError } from "../../../errors/message_errors.ts";
 
 /**
- * Awaits a request that follows the call's write. Its `"not-delivered"` becomes `"unknown"`, because that outcome would
- * tell the caller that the whole call had no effect. `failure` is the sentence with which the new error begins.
+ * Awaits a request that follows the call's write. If the request fails as `"not-delivered"`, the outcome becomes
+ * `"unknown"`, because `"not-delivered"` would tell the caller that the whole call had no effect. `failure` is the
+ * sentence with which the new error begins.
  */
 export async function afterWrite<T>(request: Promise<T>, call: StoredCall, failure: string): Promise<T> {
   try {

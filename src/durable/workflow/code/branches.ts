@@ -1,8 +1,8 @@
 /**
  * Structured concurrency for workflows: a losing branch is cancelled, cleans up, and is then undone.
  *
- * All of this can be derived from the history, so only commands and outcomes are stored. Cancellation happens only
- * while the code is blocked, so a branch is never stopped between two synchronous calls.
+ * The state of the branches can be derived from the history, so only commands and outcomes are stored. Cancellation
+ * happens only while the code is blocked, so a branch is never stopped between two synchronous calls.
  *
  * @module
  */
@@ -24,14 +24,14 @@ export interface BranchesHost {
   isLate(branch: Branch | undefined): boolean;
   /** Whether workflow code may run now. If not, it has awaited a non-workflow promise, and is put on hold. */
   checkActive(): boolean;
-  /** Whether the code cannot continue. */
+  /** Whether the workflow code has failed, and must not be resumed. */
   hasFailed(): boolean;
   /** See {@linkcode GroupHost.mayWin}. */
   mayWin(race: string, index: number): boolean;
   warn(warning: Warning): void;
   /** Puts the workflow on hold. */
   fail(reason: string, cause: unknown): void;
-  /** Issues the step that undoes a completed one, unless there is nothing to undo. Returns whether it did. */
+  /** Issues a step that undoes a completed step. Returns `false` if there is nothing to undo. */
   undo(step: CompletedStep, branch: Branch, ended: () => void): boolean;
   /** Treats a command that outlives its shield like one that is pending when the workflow function returns. */
   leave(command: PendingCommand): void;
@@ -66,7 +66,7 @@ export class Branches implements GroupHost {
   readonly #changedGroups: Set<BranchGroup> = new Set();
   /** The shields that have ended after a cancel or a return, since the code last blocked. */
   #endedShields: Branch[] = [];
-  /** The number of running shields. `#running` counts the branches of `race` and `map`. */
+  /** The number of running shields. `#branchCount` counts the branches of `race` and `map`. */
   #shieldCount = 0;
   #branchCount = 0;
   /** The steps already undone. Nested losing branches list the same step, which must be undone only once. */
@@ -140,7 +140,10 @@ export class Branches implements GroupHost {
     }
   }
 
-  /** Starts the next undo of each `race` or `map` whose losers have cleaned up. Returns those with none left. */
+  /**
+   * Starts the next undo of each `race` or `map` whose losers have cleaned up. Returns the calls that have nothing left
+   * to undo.
+   */
   takeFinished(): BranchGroup[] {
     const finished = [...this.#changedGroups].filter((group) =>
       this.#groups.has(group) && !group.isBusy && !this.#undo(group)
@@ -182,7 +185,7 @@ export class Branches implements GroupHost {
   accepts({ kind }: BranchGroup, outcome: GroupOutcome): boolean {
     if (!this.#host.checkActive()) return false;
     if (!("error" in outcome) || !isFailure(outcome.error)) return true;
-    // Nothing is cancelled for a bug, so that the history still fits the code once that is fixed.
+    // Do not cancel any branch because of a bug, so that the history still matches the code after the fix.
     this.#host.fail(`a function of ${kind}() has failed`, outcome.error);
     return false;
   }

@@ -1,5 +1,6 @@
 /**
- * What the code produces besides commands: replies, labels and warnings. They are sent with the next commit.
+ * Collects what workflow code produces besides commands: replies, labels and warnings. They are sent with the next
+ * commit.
  * @module
  */
 
@@ -24,7 +25,7 @@ export class SideOutputs {
     (this.#tickets ??= new WeakMap()).set(message, ticket);
   }
 
-  /** Answers a received message. Does nothing if its sender waits for no reply. */
+  /** Replies to a received message. Does nothing if its sender waits for no reply. */
   reply(message: object, result: StepResult): void {
     if (!this.#tickets?.has(message)) {
       throw new TypeError("Cannot reply: pass the very message that receive() returned");
@@ -33,7 +34,7 @@ export class SideOutputs {
     if (ticket !== undefined) (this.#replies ??= []).push({ ticket, ...result });
   }
 
-  /** Notes a call of `show` or `tag`. */
+  /** Records the changes from a call of `show` or `tag`. */
   label(changes: LabelChanges): void {
     this.#labels = mergeLabelChanges(this.#labels, changes);
   }

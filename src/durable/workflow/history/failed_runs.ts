@@ -10,7 +10,10 @@ import type { FailedRun } from "./history.ts";
 import { causeOfEnd, type HistoryView, isDropped, outcomeOf } from "./lifecycle.ts";
 import { textOfRejection } from "./refusal.ts";
 
-/** What to keep of a run that has ended; undefined unless it has failed or timed out under the option `rerun`. */
+/**
+ * Builds the record of a run that has ended. Returns undefined unless the run has failed or timed out under the option
+ * `rerun`.
+ */
 export function failedRunOf(history: HistoryView): FailedRun | undefined {
   const cause = causeOfEnd(history, isDropped(history));
   if (!history.mayRerun || cause === "done" || cause === "cancelled") return undefined;

@@ -1,6 +1,6 @@
 /**
  * Copies the beginning of a history to another key. The two journals may be on different nodes and a history may be
- * long, so the caller carries it over in pages, and the new workflow starts only when it has all of them.
+ * long, so the client copies the history in pages, and the new workflow starts only when it has all of them.
  * @module
  */
 
@@ -87,7 +87,10 @@ export function forkPage(key: string, history: HistoryView, from: string | undef
 
 const NOTHING: CopiedHistory = { all: [], position: 0, heard: 0, repeated: new Set(), unkept: [] };
 
-/** A transaction always gets a new id, because an earlier fork to the same key may have left its commit record. */
+/**
+ * Gives a new id to each step that the fork repeats. A transaction always gets a new id, because an earlier fork to the
+ * same key may have left a commit record under the old one.
+ */
 function withNewId(entry: Entry, repeated: ReadonlySet<string>): Entry {
   if (!("asked" in entry) || entry.asked.kind !== "step") return entry;
   if (!repeated.has(entry.asked.name) && !entry.asked.isTransaction) return entry;
@@ -116,7 +119,8 @@ export function checkBegin(history: HistoryView, note: ForkNote, endedAt: number
 }
 
 /**
- * Whether a journal lacks this page. A page that it already has was sent again after a lost answer.
+ * Whether this is the next page that the fork's journal needs. If the journal already has the page, the page was sent
+ * again after a lost reply.
  *
  * @throws {Rejection} If it lacks earlier pages.
  */
@@ -131,7 +135,7 @@ export function refuseFork(why: string): never {
   throw new Rejection(`Cannot fork the workflow: ${why}`);
 }
 
-/** What a fork takes from its original. */
+/** The part of a history that a fork copies from its original. */
 export interface CopiedHistory {
   readonly all: Entry[];
   /** The index of the command from which the fork runs. */
@@ -145,9 +149,9 @@ export interface CopiedHistory {
 }
 
 /**
- * The entries before a command, and the later outcomes of the steps and children that were running beside it: those
- * must not run again. Waits that were pending start over. If the command has no result, the fork also keeps what has
- * succeeded beside it; see `besideFailed`.
+ * The entries before a command, and the later outcomes of the steps and children that were running concurrently, which
+ * must not run again. Waits that were pending start over. If the command has no result, the fork also keeps the
+ * concurrent commands that succeeded; see `siblingsOfFailed`.
  */
 export function copiedBefore(history: HistoryView, from: string): CopiedHistory {
   if (wasForgotten(history)) {
@@ -201,7 +205,7 @@ function undoneIn({ undone, entries, log }: HistoryView, position: number): Set<
   return names;
 }
 
-/** The copied commands that now belong to the fork: those that it does not repeat, and that were not refused. */
+/** The copied commands that now belong to the fork: those that it does not repeat, and that were not rejected. */
 function inheritedCommands({ all, repeated }: CopiedHistory): Command[] {
   const refused = new Set(
     all.flatMap((entry) => "settled" in entry && entry.settled.refusal ? entry.settled.name : []),

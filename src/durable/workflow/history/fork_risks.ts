@@ -1,5 +1,5 @@
 /**
- * The ways in which the new key of a fork may do harm. `fork()` refuses only a fork that is certain to go wrong, and
+ * The ways in which the new key of a fork may do harm. `fork()` rejects only a fork that is certain to go wrong, and
  * warns of the others. The same history can be harmless: a second run of a child may be what the operator wants.
  * @module
  */

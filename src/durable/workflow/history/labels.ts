@@ -1,6 +1,6 @@
 /**
- * What the code of a workflow sets with `show` and `tag`. These are not commands: a replay is not checked against them,
- * and only their latest values are stored.
+ * Labels are the values that workflow code sets with `show` and `tag`. Labels are not commands: a replay is not checked
+ * against them, and only their latest values are stored.
  * @module
  */
 

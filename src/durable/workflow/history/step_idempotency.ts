@@ -1,9 +1,10 @@
 /**
- * Decides when to delete the answers that durable actors cache to deduplicate a step; see `store/ended_steps.ts`.
+ * Decides when to delete the idempotency records that durable actors store to deduplicate a step; see
+ * `store/ended_steps.ts`.
  *
  * A fork resumes the copied steps that were running, with their old idempotency keys, so a terminated workflow keeps
- * its answers while it can be forked. Forks do not know of each other, so neither they nor the original delete all
- * answers to a copied step.
+ * its records while it can be forked. Forks do not know of each other, so neither they nor the original delete all
+ * records of a copied step.
  *
  * @module
  */
@@ -13,12 +14,12 @@ import type { IdempotencyRecordId } from "../../store/turn.ts";
 import { type Command, hasUndo, undoIdOf } from "./commands.ts";
 import { type HistoryView, isTerminated } from "./lifecycle.ts";
 
-/** Whether a step or undo may have cached replies that only this workflow needs. Forks never share an undo. */
+/** Whether a step or undo may have idempotency records that only this workflow needs. Forks never share an undo. */
 export function ownsIdempotencyRecords({ isTransaction, copiedFrom }: Command, isUndo: boolean): boolean {
   return !isTransaction && (isUndo || copiedFrom === undefined);
 }
 
-/** Lists the cached replies to steps and undos that `terminate` interrupted, to be deleted with the history. */
+/** Lists the idempotency records of steps and undos that `terminate` interrupted, to be deleted with the history. */
 export function interruptedIdempotencyRecords(history: HistoryView): IdempotencyRecordId[] {
   if (!isTerminated(history)) return [];
   const { entries, forks = [] } = history;

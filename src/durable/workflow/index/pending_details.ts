@@ -1,6 +1,6 @@
 /**
- * What an unfinished entry of a history is waiting for. Only the observer asks for it, and a node of an earlier release
- * ignores that request.
+ * What an unfinished entry of a history is waiting for. Only the observer requests these details, and a node of an
+ * earlier release ignores that request.
  * @module
  */
 
@@ -10,7 +10,10 @@ import type { Command } from "../history/commands.ts";
 import type { HistoryView } from "../history/lifecycle.ts";
 import { taskKey } from "../history/attempt_record.ts";
 
-/** An internal option of `history()` that reports what each unfinished entry is waiting for, as its `outlook`. */
+/**
+ * An internal option of `history()` that reports what each unfinished entry is waiting for, in the entry's `outlook`
+ * field.
+ */
 export const WITH_PENDING_DETAILS: unique symbol = Symbol("with outlook");
 
 /** What an unfinished history entry is waiting for. Must be serializable as JSON. */

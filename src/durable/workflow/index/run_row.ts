@@ -1,5 +1,5 @@
 /**
- * What a journal writes into the `run` table.
+ * Builds and parses a workflow's row in the `run` table.
  * @module
  */
 

@@ -3,7 +3,7 @@
  * function has called a `receive`, so it cannot withhold the message. But it can detect the loss afterwards: the
  * message has only fulfilled the loser, nothing has used that promise since, and another `receive` waits for it.
  *
- * Only kinds that are not strict need this. Frozen.
+ * Only non-strict kinds need this module. Do not change its behaviour.
  * @module
  */
 

@@ -1,6 +1,7 @@
 /**
- * Guesses whether a plain promise, such as that of an async function, has lost a `Promise.race` for good. Only kinds
- * that are not strict need this, for `lost_messages.ts`; a strict kind is warned of the race itself. Frozen.
+ * Guesses whether a plain promise, such as that of an async function, has lost a `Promise.race` permanently. Only kinds
+ * that are not strict need this, for `lost_messages.ts`; a strict kind is warned of the race itself. Do not change the
+ * behaviour of this module.
  * @module
  */
 

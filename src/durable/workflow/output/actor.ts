@@ -31,7 +31,10 @@ export interface WriteChunks extends Message<WriteResult> {
   readonly chunks: readonly unknown[];
 }
 
-/** `"superseded"`: a later attempt has begun, or the workflow has ended. `"lost"`: the store lacks earlier chunks. */
+/**
+ * The reply to a write. `"again"`: the writer must resend it, because an old output had to be deleted first.
+ * `"superseded"`: a later attempt has begun, or the workflow has ended. `"lost"`: the store lacks earlier chunks.
+ */
 export type WriteResult = "stored" | "again" | "superseded" | "lost";
 
 /** Asks for the id of the workflow whose output this is. */
@@ -46,7 +49,7 @@ export interface ExpireOutput extends Message {
 }
 
 /**
- * The state of a workflow's output, which is what the next write must know. Its methods are its events; field and
+ * The state of a workflow's output, which is used to validate the next write. Its methods are its events; field and
  * method names are stored.
  */
 export class OutputState {

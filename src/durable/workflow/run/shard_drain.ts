@@ -4,13 +4,13 @@
  *
  * | job                              | in a short drain             | in a long one, if another node can take over |
  * | -------------------------------- | ---------------------------- | -------------------------------------------- |
- * | is admitted to a closing process | is postponed, with its slots | stands aside                                 |
- * | has started no step              | keeps its slots              | is postponed, and stands aside               |
+ * | is admitted to a closing process | is postponed, with its slots | releases its slots                           |
+ * | has started no step              | keeps its slots              | is postponed, and releases its slots         |
  * | is between two steps             | keeps its slots              | is interrupted                               |
  *
- * A _postponed_ job has no timeout, and requests admission again after the drain, here or on the next owner. A job that
- * _stands aside_ releases its slots until then. An _interrupted_ job releases only its `concurrency` slot, and gets the
- * next free one when it can continue, because its timeout is running.
+ * A _postponed_ job has no timeout, and requests admission again after the drain, here or on the next owner. If a
+ * postponed job releases its slots, it has none until then. An _interrupted_ job releases only its `concurrency` slot,
+ * and gets the next free one when it can continue, because its timeout is running.
  *
  * @module
  */
@@ -39,7 +39,7 @@ export class ShardDrain {
   /** The jobs postponed until the drain ends. `#withSlots` is the subset that still holds queue slots. */
   readonly #postponed: Set<string> = new Set();
   readonly #withSlots: Set<string> = new Set();
-  /** The jobs whose journals were asked to postpone them. A journal may refuse, so each is asked only once. */
+  /** The jobs whose journals were asked to postpone them. A journal may decline, so each is asked only once. */
   readonly #asked: Set<string> = new Set();
   /** The number of consecutive checks that found the shard draining. */
   #checks = 0;

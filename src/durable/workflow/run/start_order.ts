@@ -1,6 +1,6 @@
 /**
- * Lets the starts and calls of one sender reach a queue in their order. Each passes through a different journal, so
- * the order of tells alone does not ensure that. Only queues that run workflows one at a time bear the cost.
+ * Lets the starts and calls of one sender reach a queue in their order. Each passes through a different journal, so the
+ * order of tells alone does not ensure that. Starts are delayed only for queues that run workflows one at a time.
  * @module
  */
 

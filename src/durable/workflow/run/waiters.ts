@@ -22,7 +22,7 @@ export class ResultWaiters<T> {
     this.#clock = clock;
   }
 
-  /** Calls `look` now and after each wake-up, until it finds something. Returns nothing if `signal` aborts first. */
+  /** Calls `check` now and after each wake-up, until it finds something. Returns nothing if `signal` aborts first. */
   async wait(
     entityId: string,
     check: () => Promise<T | undefined>,
@@ -41,7 +41,7 @@ export class ResultWaiters<T> {
         if (found !== undefined || signal?.aborted) return found;
       } catch (error) {
         if (!(error instanceof NotStoredError) || this.#isClosed || signal?.aborted) throw error;
-        // The read was queued behind a commit that the store refused. The workflow continues, and so does the wait.
+        // The read was queued behind a commit that the store rejected. The workflow continues, and so does the wait.
         retry = this.#clock.schedule(RETRY.minMs, () => wake(undefined));
         await woken;
       } finally {

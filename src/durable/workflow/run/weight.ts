@@ -11,7 +11,7 @@
 
 import { bulkLength } from "../../host/memory_pressure.ts";
 
-/** What each comma, and each object or array, adds to the weight of JSON. */
+/** The weight that each comma, and each object or array, adds to a JSON text. */
 const EXTRA_WEIGHT = { comma: 8, container: 24 } as const;
 
 /** The weight that takes half of the heap, in multiples of `bulkLength()`. */

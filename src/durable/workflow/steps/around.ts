@@ -32,7 +32,7 @@ export function withHook(
   return async (ctx) => {
     let running: Promise<unknown> | undefined;
     const begin = async (): Promise<unknown> => {
-      // The hook may have waited for so long that the step was retried or undone meanwhile.
+      // The hook may call `run()` so late that the step has already been retried or undone.
       if (attempt.runningStep === undefined) throw new Error(`Cannot run "${name}": this attempt is over`);
       const result = run(ctx);
       return await (isThenable(result) ? promiseOf(result) : result);

@@ -22,7 +22,7 @@ export interface StepNeeds {
   readonly isCancelled: boolean;
   /** Whether the workflow needs no more steps, apart from undos. */
   readonly needsNone: boolean;
-  /** How to treat leftover steps, such as those of a branch that lost a race, by step name. */
+  /** How to treat unawaited steps, such as those of a branch that lost a race, by step name. */
   readonly unawaitedActions: ReadonlyMap<string, UnawaitedAction> | undefined;
   /** Which of the cancelled steps may still be retried. */
   readonly retries: Retries;

@@ -39,7 +39,8 @@ export class ConflictPauses {
   pauseAfter(error: unknown): number | undefined {
     if (!isConflict(error)) return undefined;
     this.#count++;
-    // The losers of a conflict must not return together. A hash spreads them, and keeps simulations repeatable.
+    // Conflicting transactions must not retry at the same time. A hash provides the jitter, and keeps simulations
+    // repeatable.
     const share = hash(`${this.#count} ${this.#seed}`) / 2 ** 32;
     const pauseMs = Math.ceil(share * backoffMs(this.#count, CONFLICT_RETRY));
     return this.#clock.now() + pauseMs < this.#deadline ? pauseMs : undefined;

@@ -9,20 +9,20 @@ const WAITS = [undefined, { for: "permit" }, { for: "time", at: 1 }, { for: "que
 
 /** Unless a row says otherwise, the history is short, the backlog is long, and there is no cache slot. */
 const TABLE = `
-  plain                             | stay  | park  | park  | park  | park
-  short backlog                     | stay  | stay  | stay  | stay  | stay
-  short, fills memory               | stay  | park  | stay  | stay  | stay
-  short, evicted                    | stay  | park  | park  | park  | park
-  spare seat                        | stay  | take  | park  | park  | park
-  short, large                      | stay  | stay  | stay  | stay  | stay
-  short, large, spare               | take  | take  | stay  | stay  | stay
-  short, large, spare, long history | stay  | stay  | stay  | stay  | stay
-  short, spare                      | stay  | stay  | stay  | stay  | stay
-  large, spare                      | stay  | take  | park  | park  | park
-  pinned                            | stay  | stay  | stay  | stay  | stay
-  long history                      | stay  | stay  | stay  | stay  | stay
-  long history, held                | stay  | stay  | stay  | stay  | park
-  cached                            | stay  | stay  | release | release | release
+  plain                             | stay    | park    | park    | park    | park
+  short backlog                     | stay    | stay    | stay    | stay    | stay
+  short, fills memory               | stay    | park    | stay    | stay    | stay
+  short, evicted                    | stay    | park    | park    | park    | park
+  spare slot                        | stay    | take    | park    | park    | park
+  short, large                      | stay    | stay    | stay    | stay    | stay
+  short, large, spare               | take    | take    | stay    | stay    | stay
+  short, large, spare, long history | stay    | stay    | stay    | stay    | stay
+  short, spare                      | stay    | stay    | stay    | stay    | stay
+  large, spare                      | stay    | take    | park    | park    | park
+  pinned                            | stay    | stay    | stay    | stay    | stay
+  long history                      | stay    | stay    | stay    | stay    | stay
+  long history, held                | stay    | stay    | stay    | stay    | park
+  cached                            | stay    | stay    | release | release | release
   cached, outgrown                  | release | release | release | release | release
   cached, used up                   | release | release | release | release | release
   cached, long history              | release | release | release | release | release`;
