@@ -7,7 +7,7 @@ import type { ShardLoad } from "../../host/features.ts";
 import { LOAN_POLL_MS, LOAN_WAIT } from "../limits.ts";
 
 /**
- * Selects the shards to lend to a node with capacity for `room` steps. Shards with the highest total wait go first,
+ * Selects the shards to lend to a node that can run `capacity` more steps. Shards with the highest total wait go first,
  * because a shard with many jobs that is left on a small worker would run them sequentially.
  */
 export function shardsToLend(loads: ReadonlyMap<number, ShardLoad>, capacity: number): readonly number[] {

@@ -77,16 +77,16 @@ export class ShardLoans {
   }
 
   /** Handles another node's offer of work or request for it. Resolves to the number of waiting steps lent. */
-  async receive({ from, room }: LoanMessage): Promise<number> {
+  async receive({ from, room: capacity }: LoanMessage): Promise<number> {
     const { permits, partners, loads, lend } = this.#options;
-    if (room === undefined) this.#lenders.add(from);
+    if (capacity === undefined) this.#lenders.add(from);
     else this.#offeredAt.delete(from);
     if (!partners().includes(from)) return 0;
-    if (room === undefined) this.#pollForNewWork();
+    if (capacity === undefined) this.#pollForNewWork();
     else this.#schedulePoll();
-    if (room === undefined || permits.waiting === 0) return 0;
+    if (capacity === undefined || permits.waiting === 0) return 0;
     const all = loads();
-    const moves = shardsToLend(all, room).map(async (index) =>
+    const moves = shardsToLend(all, capacity).map(async (index) =>
       await lend(index, from) ? all.get(index)!.waitingSteps : 0
     );
     return (await Promise.all(moves)).reduce((sum, steps) => sum + steps, 0);
@@ -148,9 +148,9 @@ export class ShardLoans {
   }
 
   /** Asks each lender in turn until one lends work. If one does not respond, a later poll tries the next. */
-  async #borrow(room: number): Promise<void> {
+  async #borrow(capacity: number): Promise<void> {
     const { kind, clock, peers, permits, partners, probeStore } = this.#options;
-    const mayBorrow = () => Math.min(room, this.#capacity) > 0 && partners().length > 0;
+    const mayBorrow = () => Math.min(capacity, this.#capacity) > 0 && partners().length > 0;
     if (this.#lenders.size === 0 || this.#isProbingStore || !mayBorrow()) return;
     // Probe the store first: a node that is cut off from it looks idle, and heartbeats take seconds to show that.
     this.#isProbingStore = true;
@@ -161,10 +161,10 @@ export class ShardLoans {
       const { requests } = permits;
       const awaited = this.#expectedWork = { until: clock.now() + LOAN_ARRIVAL_MS, requests: Infinity };
       const options = { timeout: LEASE_MS, about: { target: node, messageType: "owns" } };
-      const response = await peers.ask(node, loanRequest(kind, peers.self, room), options);
+      const response = await peers.ask(node, loanRequest(kind, peers.self, capacity), options);
       const steps = response.kind === "reply" ? response.value as number : 0;
       awaited.until = clock.now() + LOAN_ARRIVAL_MS;
-      awaited.requests = requests + Math.min(steps, room);
+      awaited.requests = requests + Math.min(steps, capacity);
     }
   }
 }
