@@ -57,8 +57,8 @@ export function tokenize(text: string, field?: string): string[] {
 /** Ranks the sections that teach a topic above those that only mention it. */
 export function boostDocument(id: string, _term: string, stored?: Partial<Section>): number {
   if (/#see-also$|\/guide\/#(?!terms$)/.test(id)) return 0.4;
-  const isDetail = /known_limits|log\.html#codes|runtimes_and|coming_from|\/comparison\/|\/benchmarks\.html/.test(id);
-  if (isDetail || `${stored?.titles},${stored?.title}`.includes("Rare cases")) return 0.6;
+  const isDetail = /known_limits|runtimes_and|coming_from|\/comparison\/|\/benchmarks\.html/.test(id);
+  if (isDetail || /Rare cases|,Codes\b/.test(`${stored?.titles},${stored?.title}`)) return 0.6;
   return id.includes("/reference/") ? 0.8 : 1;
 }
 

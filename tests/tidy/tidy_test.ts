@@ -67,10 +67,10 @@ tidy(
   },
 );
 
-Deno.test("tidy: the reference lists the codes of the log, and the library uses each", async () => {
+Deno.test("tidy: the reference has a heading, and so an anchor, for each code of the log, and the library uses each", async () => {
   const found = async (path: string, pattern: RegExp) => (await readText(path)).match(pattern)!.toSorted();
   const codes = await found("src/base/log_record.ts", /(?<=^ {2}\| ")[^"]+/gm);
-  assertEquals(await found("examples/guide/reference/log.md", /(?<=^- `)[^`]+(?=`:)/gm), codes);
+  assertEquals(await found("examples/guide/reference/log.md", /(?<=^### `)[^`]+(?=`$)/gm), codes);
   const library = sources.filter(({ path }) => isIn(path, LIBRARY) && path !== "src/base/log_record.ts");
   assertEquals(codes.filter((code) => !library.some(({ text }) => text.includes(`"${code}"`))), []);
 });

@@ -73,6 +73,7 @@ test("teaching ranks above the reference, its rare cases and lists of links, in 
     boost("actors/actors.html#see-also"),
   ];
   assert(boosts.slice(1).every((value, at) => value < boosts[at]!), boosts.join());
+  assertEquals(boost("reference/log.html#state-lost", "Reference: the log and events", "Codes"), boosts[2]);
 });
 
 test("the functions that run in the browser work as copies of their text", () => {
