@@ -30,7 +30,7 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "cancel-an-ask": "cancellation token, ask timeout, call timeout",
     "find-an-actor-in-the-registry": "receptionist, whereis, actor selection, actor path, named process, via tuple",
     "middleware": "call filter, interceptor",
-    "stop": "kill actor, stop actor, poison pill, graceful stop",
+    "stop-one-actor-or-stop-all-actors": "kill actor, stop actor, poison pill, graceful stop",
   },
   "actors/actors_by_key": {
     "actors-by-key": "grain, virtual actor, GetGrain, grain identity, activation, actor id",

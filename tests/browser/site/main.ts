@@ -303,6 +303,12 @@ async function checkSearches(t: Deno.TestContext, browser: Browser, site: string
       "query workflow": "query-a-workflow",
       "awakeable": "wait-for-a-webhook",
       "benchmarks": "benchmarks",
+      "how fast is it": "benchmarks",
+      "compare with bullmq": "comparison",
+      "stop all actors": "stop-all-actors",
+      "log every message": "log-every-message",
+      "pin a key to a node": "pin-a-key",
+      "state-lost": "log.html#state-lost",
     };
     for (const [query, page] of Object.entries(answers)) {
       await using home = await visit(browser, site);
