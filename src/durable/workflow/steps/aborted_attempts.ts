@@ -27,7 +27,7 @@ export class AbortedAttempts {
     this.#task = task;
   }
 
-  get exist(): boolean {
+  get hasRunning(): boolean {
     return this.#timers.size > 0;
   }
 
@@ -35,7 +35,7 @@ export class AbortedAttempts {
   add(ended: PromiseLike<unknown>): void {
     const release = (): void => {
       timer.cancel();
-      if (this.#timers.delete(timer) && !this.exist) this.#finish?.();
+      if (this.#timers.delete(timer) && !this.hasRunning) this.#finish?.();
     };
     const expire = (): void => {
       const text = `An attempt is still running ${this.#timeoutMs} ms after it was aborted, and the workflow ` +

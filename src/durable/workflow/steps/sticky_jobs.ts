@@ -45,7 +45,7 @@ export class StickyJobs {
   }
 
   /** Records that a job waits for a timer, a message or a child, for at most `ms` if that is known. */
-  waits(key: string, { ms, hasWorked }: { readonly ms: number | undefined; readonly hasWorked: boolean }): void {
+  noteWait(key: string, { ms, hasWorked }: { readonly ms: number | undefined; readonly hasWorked: boolean }): void {
     const known = this.#jobs.get(key);
     this.forget(key);
     if ((known === undefined && !hasWorked) || (ms ?? 0) > STICKY.waitMs) return;
@@ -57,7 +57,7 @@ export class StickyJobs {
   }
 
   /** Records that a job's wait is over. The job may still have to wait for its queue or a permit. */
-  woken(key: string): void {
+  noteWake(key: string): void {
     const job = this.#jobs.get(key);
     if (job === undefined) return;
     if (this.#clock.now() < job.expiresAt) job.expiresAt = Infinity;
@@ -65,7 +65,7 @@ export class StickyJobs {
   }
 
   /** Records that a job starts an attempt, and charges the preceding wait to its budget. */
-  works(key: string): void {
+  noteAttempt(key: string): void {
     const job = this.#jobs.get(key);
     if (job?.since === undefined) return;
     job.leftMs -= this.#clock.now() - job.since;

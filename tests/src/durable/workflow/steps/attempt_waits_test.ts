@@ -13,7 +13,7 @@ Deno.test("A resumed step waits for shard ownership to be confirmed if the lease
     admit() {},
     environment: { shard, attempts: { heldBack() {} }, hostedWorkflow: { permits: { request() {} }, backlog: {} } },
   };
-  const task = { tries: {}, note: () => void (unconfirmed = confirmed.promise) };
+  const task = { tries: {}, storeRecord: () => void (unconfirmed = confirmed.promise) };
   let isCleared = false;
   const clearance = new AttemptWaits(host as unknown as TaskHost, task as unknown as Task);
   const cleared = clearance.acquireAfterRestart().then(() => isCleared = true);
