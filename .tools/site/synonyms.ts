@@ -137,7 +137,7 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "remove-old-events": "delete events, event retention",
   },
   "production/capacity": {
-    "large-values": "payload size, large payload, claim check, message size",
+    "large-values": "large payload, claim check",
     "capacity": "performance, scalability",
   },
   "production/command_line": {
@@ -210,12 +210,15 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
   "reference/gateway_and_client": {
     "plain-http": "REST API, HTTP API, ingress",
   },
+  "reference/limits": {
+    "maximum-payload-size": "message size",
+  },
   "reference/queues_and_schedules": {
     "start-many-jobs": "bulk enqueue, addBulk, insert_all, perform_bulk, batch trigger",
     "schedules": "pause schedule, trigger schedule",
   },
   "reference/workflow_addresses": {
-    "addressresult": "job result, return value, waitUntilFinished, AsyncResult, workflow handle, attach",
+    "get-the-result-addressresult": "job result, return value, waitUntilFinished, AsyncResult, workflow handle, attach",
     "addressdelete": "remove job, delete workflow",
   },
   "reference/workflows": {
@@ -239,7 +242,8 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
       "apply_async, message broker, job timeout, time limit, job arguments",
     "failed-jobs-dead-letter-queue":
       "DLQ, dead set, dead jobs, discarded jobs, retries exhausted, onFailure, failure handler",
-    "stalled-jobs": "orphaned jobs, rescue, Lifeline, visibility timeout, lock duration, acks_late, acknowledgement",
+    "stalled-jobs-and-jobs-that-run-twice":
+      "orphaned jobs, rescue, Lifeline, visibility timeout, lock duration, acks_late, acknowledgement",
     "job-progress": "updateProgress",
     "prune-old-jobs-retention":
       "removeOnComplete, removeOnFail, auto removal, pruner, purge, clean jobs, result expiry",
@@ -274,7 +278,7 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
   },
   "workflows/schedules": {
     "schedules": "recurring job, repeatable job, periodic task, scheduled workflow, job scheduler, Celery Beat",
-    "cron-expressions": "crontab",
+    "cron-expressions-run-every-5-minutes-or-on-weekdays": "crontab",
     "intervals-and-dates": "repeat every, fixed rate, start date, end date",
     "overlapping-and-missed-runs": "overlap policy, catchup window, backfill",
     "time-zones": "timezone, DST",
