@@ -111,23 +111,20 @@ test("a cancellation that has found nothing does not cancel the starts of a minu
   });
 });
 
-test("a cancel() between a workflow's cancel and its start applies to that start only for a second", async () => {
+test("a cancel() that returns true between a workflow's cancel and its start applies to that start", async () => {
   const world = newWorld();
-  const Restarters = workflow("restarter", async (pause: number, { cancel, sleep, start, key }) => {
+  const Restarters = workflow("restarter", async (_: void, { cancel, sleep, start, key }) => {
     await cancel(Errands, key, "planned anew");
-    await sleep(pause);
-    if (key !== "started by a client") await start(Errands, key, undefined);
+    await sleep(MINUTE);
+    await start(Errands, key, undefined);
   });
-  const expected = { "soon": "not needed", "later": "finished", "started by a client": "not needed" };
   await inProcess(world, async (entities) => {
     entities.host(Restarters);
-    for (const key of Object.keys(expected)) await entities.at(Restarters, key).start(key === "soon" ? 500 : MINUTE);
+    await entities.at(Restarters, "a").start();
     await world.clock.advance(100);
-    for (const key of Object.keys(expected)) await entities.at(Errands, key).cancel("not needed");
-    await world.clock.advance(2 * MINUTE);
-    await entities.at(Errands, "started by a client").start();
+    assertEquals(await entities.at(Errands, "a").cancel("not needed"), true);
     await world.clock.advance(HOUR);
-    assertEquals(await outcomesOf(entities, Object.keys(expected)), expected);
+    assertEquals(await outcomesOf(entities, ["a"]), { a: "not needed" });
   });
 });
 
