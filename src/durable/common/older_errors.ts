@@ -7,7 +7,7 @@
 import type { ErrorCode } from "./error_codes.ts";
 
 /** The errors that older nodes send: the class name on the wire, a substring of the message, and the code. */
-const SENT: readonly (readonly [name: string, text: string, code: ErrorCode])[] = [
+const SENT_ERRORS: readonly (readonly [name: string, text: string, code: ErrorCode])[] = [
   ["Rejection", "its idempotency key was used before for a message with other content", "key-conflict"],
   ["Rejection", "its idempotency key came before with another content", "key-conflict"],
   ["Rejection", "The workflow has not begun: start it first, or send with { early: true }", "workflow-not-started"],
@@ -18,17 +18,17 @@ const SENT: readonly (readonly [name: string, text: string, code: ErrorCode])[] 
 ];
 
 /** The exact messages of the rejections that older releases have stored, with their codes. */
-const STORED: ReadonlyMap<string, ErrorCode> = new Map([
+const STORED_REJECTIONS: ReadonlyMap<string, ErrorCode> = new Map([
   ["The step was cancelled before it began", "step-not-begun"],
   ["The workflow was skipped, because its group is busy", "skipped-by-queue"],
 ]);
 
 /** The code of an error that an older node has sent. */
 export function codeOfOlderError(name: string, text: string): ErrorCode | undefined {
-  return SENT.find(([sentName, part]) => sentName === name && text.includes(part))?.[2];
+  return SENT_ERRORS.find(([sentName, part]) => sentName === name && text.includes(part))?.[2];
 }
 
 /** Infers the error code of a rejection that an older release stored without one. */
 export function codeOfOlderRefusal(text: string): ErrorCode | undefined {
-  return STORED.get(text);
+  return STORED_REJECTIONS.get(text);
 }

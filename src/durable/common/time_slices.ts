@@ -11,7 +11,7 @@ import { Queue } from "../../base/data/queue.ts";
 const SLICE_MS = 20;
 
 /** The pause after a slice, as a fraction of its length. A commit or a join needs many event loop iterations. */
-const PAUSE = { share: 0.1, maxMs: 50 } as const;
+const SLICE_PAUSE = { share: 0.1, maxMs: 50 } as const;
 
 /**
  * Makes tasks, such as steps, yield to the event loop once they have used up a time slice. Tasks of one kind stay in
@@ -61,7 +61,7 @@ export class TimeSlices {
     }
     const usedMs = now - this.#sliceStartedAt;
     if (usedMs < SLICE_MS) return false;
-    this.#pauseTimer = clock.schedule(Math.min(usedMs * PAUSE.share, PAUSE.maxMs), () => {
+    this.#pauseTimer = clock.schedule(Math.min(usedMs * SLICE_PAUSE.share, SLICE_PAUSE.maxMs), () => {
       // The runtime may time the pause from the start of the slice, so yield once more to let socket I/O run.
       clock.yield().then(() => this.#beginWaiting());
     });

@@ -18,10 +18,10 @@ export interface Cursor extends Position {
   readonly parts?: number | undefined;
 }
 
-const CURSOR = /^(?:[0-9a-z]{1,14}_)?(?:0\.0|[1-9]\d{0,14}\.\d{1,15}(?:\.[1-9]\d{0,8})?)$/;
+const CURSOR_PATTERN = /^(?:[0-9a-z]{1,14}_)?(?:0\.0|[1-9]\d{0,14}\.\d{1,15}(?:\.[1-9]\d{0,8})?)$/;
 
 export function isCursor(value: unknown): value is string {
-  return typeof value === "string" && CURSOR.test(value);
+  return typeof value === "string" && CURSOR_PATTERN.test(value);
 }
 
 /** Encodes a cursor as the string that users store. */

@@ -11,14 +11,14 @@ import type { ShardStore } from "../store/store.ts";
 export class ExpiryPurge {
   readonly #store: Pick<ShardStore, "tidy">;
   readonly #now: () => number;
-  readonly #failed: (error: unknown) => void;
+  readonly #onFailure: (error: unknown) => void;
   #purgedAt = -Infinity;
 
   /** `now` returns the store's Unix time in milliseconds, and `failed` gets the error of a purge. */
   constructor(store: Pick<ShardStore, "tidy">, now: () => number, failed: (error: unknown) => void) {
     this.#store = store;
     this.#now = now;
-    this.#failed = failed;
+    this.#onFailure = failed;
   }
 
   /** Starts a purge, unless the last one started less than `HOUSEKEEPING_MS` ago. */
@@ -26,6 +26,6 @@ export class ExpiryPurge {
     const now = this.#now();
     if (now - this.#purgedAt < HOUSEKEEPING_MS) return;
     this.#purgedAt = now;
-    this.#store.tidy(now).catch(this.#failed);
+    this.#store.tidy(now).catch(this.#onFailure);
   }
 }

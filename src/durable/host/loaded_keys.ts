@@ -16,7 +16,7 @@ import type { LoadedActors } from "./loaded_actors.ts";
 const KEYS_AT_A_TIME = 4_000;
 
 /** About how often a long listing scans all actors, to find those that have started meanwhile. */
-const SCANS = 4;
+const SCANS_PER_LISTING = 4;
 
 /** The actors of one shard, or a copy of their ids. */
 type ListedActors = Pick<LoadedActors, "ids" | "isLoaded">;
@@ -57,7 +57,7 @@ export async function* loadedKeys(
         if (ids.length > 0) runs.push({ actors, ids, next: 0 });
       }
     }
-    for (let left = scanned / SCANS; left > 0 && runs.size > 0 && limit >= 1; left -= PAGE_ROWS) {
+    for (let left = scanned / SCANS_PER_LISTING; left > 0 && runs.size > 0 && limit >= 1; left -= PAGE_ROWS) {
       if (sinceYield >= KEYS_AT_A_TIME) await yieldNow();
       sinceYield += PAGE_ROWS;
       const page = takePage(runs, Math.floor(limit));

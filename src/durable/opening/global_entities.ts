@@ -20,7 +20,9 @@ const BREADTH_MAX = 50;
 export function warnIfGlobal(entities: object, isClosed: () => boolean): void {
   backgroundClock.schedule(SEARCH_INTERVAL_MS, () => {
     if (isClosed()) return;
-    const name = Reflect.ownKeys(globalThis).find((name) => holds(dataOf(globalThis, name), entities, DEPTH_MAX));
+    const name = Reflect.ownKeys(globalThis).find((name) =>
+      containsEntities(dataOf(globalThis, name), entities, DEPTH_MAX)
+    );
     if (name === undefined) return warnIfGlobal(entities, isClosed);
     warn(
       "stale-code",
@@ -32,7 +34,7 @@ export function warnIfGlobal(entities: object, isClosed: () => boolean): void {
   });
 }
 
-function holds(value: unknown, entities: object, depth: number): boolean {
+function containsEntities(value: unknown, entities: object, depth: number): boolean {
   if (value === entities) return true;
   if (depth === 0 || typeof value !== "object" || value === null || value === globalThis) return false;
   const { types } = process.getBuiltinModule("node:util");
@@ -41,7 +43,7 @@ function holds(value: unknown, entities: object, depth: number): boolean {
   const parts = types.isMap(value)
     ? value.values().take(BREADTH_MAX).toArray()
     : Object.keys(value).slice(0, BREADTH_MAX).map((name) => dataOf(value, name));
-  return parts.some((part) => holds(part, entities, depth - 1));
+  return parts.some((part) => containsEntities(part, entities, depth - 1));
 }
 
 /** Reads a property without invoking a getter, which might load a module or print a warning. */

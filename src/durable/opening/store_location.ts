@@ -12,7 +12,7 @@ export type StoreLocation =
   | { readonly is: "sqlite"; readonly path: string }
   | { readonly is: "postgres"; readonly url: string };
 
-const EXPECTED = "pass the path of a SQLite file or a postgres:// URL";
+const LOCATION_HINT = "pass the path of a SQLite file or a postgres:// URL";
 
 /**
  * Parses a path or a URL. Error messages never include a URL, because it may contain a password.
@@ -24,11 +24,13 @@ export function parseStoreLocation(given: unknown): StoreLocation {
   // A template literal turns an unset variable into the string "undefined" or "null".
   if (text === undefined || text === null || text === "" || text === "undefined" || text === "null") {
     throw new TypeError(
-      `Cannot open ${JSON.stringify(text)}: ${EXPECTED}. If it comes from an environment variable, that is not set. ` +
+      `Cannot open ${
+        JSON.stringify(text)
+      }: ${LOCATION_HINT}. If it comes from an environment variable, that is not set. ` +
         "For a store in memory, call Entities.open() without an argument",
     );
   }
-  if (typeof text !== "string") throw new TypeError(`Cannot open a value of the type ${typeof text}: ${EXPECTED}`);
+  if (typeof text !== "string") throw new TypeError(`Cannot open a value of the type ${typeof text}: ${LOCATION_HINT}`);
   if (/^postgres(ql)?:\/\//i.test(text)) return { is: "postgres", url: text };
   if (/[^\w+]postgres(ql)?:\/\//i.test(text)) {
     const remedy = "remove what comes before it, such as a quote, a space, a variable's name or a command";
@@ -42,7 +44,7 @@ export function parseStoreLocation(given: unknown): StoreLocation {
     );
   }
   const scheme = /^[\s"']*((?!file:)[a-z][a-z\d+.-]+:)\/\//i.exec(text)?.[1];
-  if (scheme !== undefined) throw new TypeError(`Cannot open a ${scheme} URL: ${EXPECTED}`);
+  if (scheme !== undefined) throw new TypeError(`Cannot open a ${scheme} URL: ${LOCATION_HINT}`);
   if (/^postgres(ql)?:|^[^/\\]+:[^/\\]*@/i.test(text)) {
     throw new TypeError(
       "Cannot open what looks like a part of a URL: write it as postgres://user:password@host/database",

@@ -39,11 +39,11 @@ export class GuestStore implements OpenStore {
   }
 
   delayOf(kind: string): Promise<void> | undefined {
-    return this.#shared.delayOf(kind) ?? (this.#lacks(kind) ? this.#waitFor(kind) : undefined);
+    return this.#shared.delayOf(kind) ?? (this.#isKindMissing(kind) ? this.#waitFor(kind) : undefined);
   }
 
   expects(kind: string): boolean {
-    return this.#lacks(kind) || this.#shared.expects(kind);
+    return this.#isKindMissing(kind) || this.#shared.expects(kind);
   }
 
   install<R>(placeholder: Generation, install: (into: Generation) => R): R {
@@ -84,12 +84,14 @@ export class GuestStore implements OpenStore {
     await this.latest.closing;
   }
 
-  #lacks(kind: string): boolean {
+  #isKindMissing(kind: string): boolean {
     return this.#kinds.has(kind) && !this.latest.core.hosted.has(kind);
   }
 
   #waitFor(kind: string): Promise<void> {
-    const hosted = this.#kinds.get(kind)!.then(() => this.#lacks(kind) ? Promise.reject(notRunning(kind)) : undefined);
+    const hosted = this.#kinds.get(kind)!.then(() =>
+      this.#isKindMissing(kind) ? Promise.reject(notRunning(kind)) : undefined
+    );
     hosted.catch(ignore("A call that waits gets the error"));
     return hosted;
   }

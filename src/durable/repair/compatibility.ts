@@ -14,7 +14,7 @@ import { END, NEXT } from "../store/row_keys.ts";
 import type { ShardStore } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
 import { decode } from "../value/storable.ts";
-import { describe, HeldError } from "../workflow/api/errors.ts";
+import { describeWithCauses, HeldError } from "../workflow/api/errors.ts";
 import { replayHistory } from "../workflow/code/replay_history.ts";
 import { removedUndoError } from "../workflow/code/undo_step.ts";
 import { hasCodeEnded, type HistoryView, isUnderWay, phaseOf } from "../workflow/history/lifecycle.ts";
@@ -53,7 +53,7 @@ export function actorChecker(kind: HostedKind): CompatibilityChecker {
     try {
       if (state !== undefined) runStartHooks(kind, state);
     } catch (cause) {
-      return `Its constructor or started() fails on its state: ${describe(cause)}`;
+      return `Its constructor or started() fails on its state: ${describeWithCauses(cause)}`;
     }
     for (const { text, version = 0 } of loaded.timers) {
       const message = kind.messages.read(decode(text), version);
@@ -100,9 +100,9 @@ async function unreadableRow(
         const value: unknown = decode(kind.migrateRow(name, row, (warning) => warnings.push(warning)));
         const filled = kind.initialRows.get(name)?.fill(value);
         const warning = warnings[0] ?? filled?.warning;
-        if (warning !== undefined) return describe(new HeldBy(rowName(name, row.key), new Error(warning)));
+        if (warning !== undefined) return describeWithCauses(new HeldBy(rowName(name, row.key), new Error(warning)));
       } catch (cause) {
-        return describe(new HeldBy(rowName(name, row.key), cause));
+        return describeWithCauses(new HeldBy(rowName(name, row.key), cause));
       }
     }
     low = rows.at(-1)!.key + NEXT;

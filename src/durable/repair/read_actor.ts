@@ -7,7 +7,7 @@ import type { HostedKind } from "../actor/hosted_kind.ts";
 import { recover } from "../actor/recovery.ts";
 import { HeldBy } from "../common/errors.ts";
 import type { Loaded, ShardStore } from "../store/store.ts";
-import { describe } from "../workflow/api/errors.ts";
+import { describeWithCauses } from "../workflow/api/errors.ts";
 
 /** The result of reading a stored actor with the current code. */
 export interface ActorReadResult {
@@ -26,20 +26,21 @@ export interface ActorReadResult {
 export async function readActor(kind: HostedKind, entityId: string, store: ShardStore): Promise<ActorReadResult> {
   const loaded = await store.load(entityId);
   const warnings: string[] = [];
-  const unreadable = (_: string, what: string, error: unknown) => warnings.push(describe(new HeldBy(what, error)));
+  const unreadable = (_: string, what: string, error: unknown) =>
+    warnings.push(describeWithCauses(new HeldBy(what, error)));
   let recovered;
   try {
     recovered = await recover(kind, entityId, loaded, { store, unreadable });
   } catch (error) {
     if (!(error instanceof HeldBy)) throw error;
     const seq = (loaded.events.at(-1) ?? loaded.snapshot ?? loaded.state)?.seq ?? 0;
-    return { loaded, state: undefined, seq, error: describe(error), warnings };
+    return { loaded, state: undefined, seq, error: describeWithCauses(error), warnings };
   }
   const read = { loaded, state: recovered.stored?.state, seq: recovered.seq, warnings };
   try {
     kind.messages.readTimers(loaded.timers);
     return { ...read, error: undefined };
   } catch (cause) {
-    return { ...read, error: describe(new HeldBy("its timers", cause)) };
+    return { ...read, error: describeWithCauses(new HeldBy("its timers", cause)) };
   }
 }

@@ -76,7 +76,7 @@ export class ExportWriter {
 
   timer(entityId: string, { name, dueAt, text, version, tries }: TimerRow): string {
     const timer = `"timer":${JSON.stringify(name)},"dueAt":${dueAt},"message":${text}`;
-    return this.#line(`${kindAndKeyFields(entityId)},${timer}${optional({ version, tries })}`);
+    return this.#line(`${kindAndKeyFields(entityId)},${timer}${formatOptionalFields({ version, tries })}`);
   }
 
   /** Formats an event. Projections receive events in line order, so write each actor's events in `seq` order. */
@@ -93,7 +93,9 @@ export class ExportWriter {
   /** A message between actors. Messages are delivered in the order of their lines. */
   tell({ target, text, version, tries, at }: Omit<TellRow, keyof TellId>, isViaInbox = false): string {
     const via = isViaInbox ? ',"via":"inbox"' : "";
-    return this.#orderedLine(`${kindAndKeyFields(target)},"tell":${text}${optional({ version, tries, at })}${via}`);
+    return this.#orderedLine(
+      `${kindAndKeyFields(target)},"tell":${text}${formatOptionalFields({ version, tries, at })}${via}`,
+    );
   }
 
   /** A row of the inbox. Rows are delivered in the order of their lines. */
@@ -130,6 +132,6 @@ function kindAndKeyFields(entityId: string): string {
   return `"kind":${JSON.stringify(entityId.slice(0, slash))},"key":${JSON.stringify(entityId.slice(slash + 1))}`;
 }
 
-function optional(fields: Readonly<Record<string, number | undefined>>): string {
+function formatOptionalFields(fields: Readonly<Record<string, number | undefined>>): string {
   return Object.entries(fields).map(([name, value]) => value ? `,"${name}":${value}` : "").join("");
 }

@@ -10,7 +10,7 @@
 export type Outline = readonly unknown[];
 
 /** Marks the end of an object, so that moving a value into a neighbouring object changes the outline. */
-const END = Symbol("end");
+const END_OF_OBJECT = Symbol("end");
 
 /** The outline of a state that has no cycle, and no objects but plain ones and arrays. */
 export function outlineOf(state: object): Outline {
@@ -33,7 +33,7 @@ function add(parent: object, outline: unknown[]): void {
       addPart(parent[name as keyof object], outline);
     }
   }
-  outline.push(END);
+  outline.push(END_OF_OBJECT);
 }
 
 function addPart(part: unknown, outline: unknown[]): void {
@@ -50,7 +50,7 @@ function skip(parent: object, outline: Outline, at: number): number {
       if (outline[at] !== name || (at = skipPart(parent[name as keyof object], outline, at + 1)) < 0) return -1;
     }
   }
-  return outline[at] === END ? at + 1 : -1;
+  return outline[at] === END_OF_OBJECT ? at + 1 : -1;
 }
 
 function skipPart(part: unknown, outline: Outline, at: number): number {

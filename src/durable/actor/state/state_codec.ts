@@ -43,7 +43,7 @@ export interface EncodedState {
 const LISTED_ITEMS_MAX = 32;
 
 /** How warnings name a state. */
-const STATE = "the state of a durable actor";
+const STATE_DESCRIPTION = "the state of a durable actor";
 
 /** The getters of initial states. Every state of their kind gets them back when it is loaded. */
 const initialGetters: WeakSet<object> = new WeakSet();
@@ -71,7 +71,7 @@ export function encodeSnapshot(state: object): EncodedState | undefined {
 
 /** Warns of the getters and symbols that a state loses when it is stored. */
 export function warnOfLosses(state: object): void {
-  warnOfLostFields(state, () => STATE, isInitialGetter);
+  warnOfLostFields(state, () => STATE_DESCRIPTION, isInitialGetter);
 }
 
 /** Registers a getter of an initial state, whose value is then not stored. */
@@ -95,7 +95,7 @@ export function writeState(
   trees: Map<object, unknown> = new Map(),
 ): { readonly encoded: EncodedState; readonly hasOddParts: boolean } {
   const fields = { ...state };
-  const writer = new TreeWriter({ lengthMax: VALUE_LENGTH_MAX, isComputed: computedIn(state, fields) }, trees);
+  const writer = new TreeWriter({ lengthMax: VALUE_LENGTH_MAX, isComputed: getterPredicateFor(state, fields) }, trees);
   try {
     const tree = writer.tree(fields) as object;
     const text = writer.text(fields, tree)!;
@@ -107,7 +107,7 @@ export function writeState(
 }
 
 /** Distinguishes the getters of initial states from fields. `fields` stands for `state` itself. */
-function computedIn(state: object, fields: object): EncodeOptions["isComputed"] {
+function getterPredicateFor(state: object, fields: object): EncodeOptions["isComputed"] {
   if (!hasInitialGetters) return undefined;
   return (parent, name) => isInitialGetter(parent === fields ? state : parent, name);
 }
@@ -116,7 +116,7 @@ function computedIn(state: object, fields: object): EncodeOptions["isComputed"] 
 export function textOfState(state: object): string {
   const fields = { ...state };
   try {
-    return textOfValue(fields, { fallback: asJson, isComputed: computedIn(state, fields) })!;
+    return textOfValue(fields, { fallback: asJson, isComputed: getterPredicateFor(state, fields) })!;
   } catch (error) {
     throw storeError(error, "the state");
   }
@@ -203,12 +203,12 @@ class StateScanner {
       if (field.get !== undefined) {
         if (initialGetters.has(field.get)) continue;
         if (this.#getters === "refuse") throw lossError(this.#what, `${pathText([...this.#path, name])} is a getter`);
-        warnOfGetter([...this.#path, name], field.get, STATE);
+        warnOfGetter([...this.#path, name], field.get, STATE_DESCRIPTION);
         setField(parent, name, parent[name]);
       }
       const value: unknown = field.get === undefined ? field.value : parent[name];
       if (value === undefined) Reflect.deleteProperty(parent, name);
-      else this.#value(parent, name, value);
+      else this.#visitValue(parent, name, value);
     }
     const [symbol] = Object.getOwnPropertySymbols(parent);
     if (symbol !== undefined) {
@@ -216,14 +216,14 @@ class StateScanner {
     }
   }
 
-  #value(parent: object, name: string | number, value: unknown): void {
+  #visitValue(parent: object, name: string | number, value: unknown): void {
     if (typeof value === "string") this.length += value.length;
-    else if (typeof value === "object") value === null || this.#object(name, value);
+    else if (typeof value === "object") value === null || this.#visitObject(name, value);
     else if (Object.is(value, -0)) Reflect.set(parent, name, 0);
     else if (typeof value !== "boolean" && !Number.isFinite(value)) this.#isPlain = false;
   }
 
-  #object(name: string | number, value: object): void {
+  #visitObject(name: string | number, value: object): void {
     const path = this.#path;
     const seen = this.#seen ??= new Set();
     if (!addNew(seen, value)) this.#hasSame = true;
@@ -231,10 +231,10 @@ class StateScanner {
     const isUsual = prototype === Object.prototype || prototype === Array.prototype || prototype === null;
     if (path.push(name) === LEVELS_MAX) throw tooDeep(this.#what, path);
     if (prototype === null) ((this.#links ??= {}).bare ??= []).push([...path]);
-    if (!isUsual && !isForeign(prototype, Array.isArray(value) ? Array : Object)) this.#instance(value);
+    if (!isUsual && !isForeign(prototype, Array.isArray(value) ? Array : Object)) this.#visitInstance(value);
     else if (!Array.isArray(value)) this.fields(value as Fields);
     else {
-      for (let at = 0; at < value.length; at++) this.#value(value, at, value[at]);
+      for (let at = 0; at < value.length; at++) this.#visitValue(value, at, value[at]);
       const stray = strayKeyOf(value);
       if (stray !== undefined) {
         throw lossError(this.#what, `${pathText([...path, stray])} is a named field of an array`);
@@ -243,7 +243,7 @@ class StateScanner {
     path.pop();
   }
 
-  #instance(value: object): void {
+  #visitInstance(value: object): void {
     this.#isPlain = false;
     const type = typeOfValue(value);
     if (type === MAP) {
@@ -251,7 +251,7 @@ class StateScanner {
     } else this.#hasSkipped ||= type?.hasCodec === true || isError(value);
     if (value instanceof Map || value instanceof Set) {
       const parts = [...value.values()];
-      for (const [at, part] of parts.entries()) this.#value(parts, at, part);
+      for (const [at, part] of parts.entries()) this.#visitValue(parts, at, part);
     } else if (this.#getters === "refuse" && isError(value) && !hasOwnType(value)) {
       // Replaying the events restores the error's class, but a snapshot would lose it.
       throw lossError(this.#what, `${pathText(this.#path)} is an error of a class that is not registered`);

@@ -45,13 +45,13 @@ export function reapplyAddition(state: object, { migration, index, paths }: Addi
       Reflect.deleteProperty(valueAt(fields, path.slice(0, -1)) ?? {}, path.at(-1)!);
     }
   }
-  const after = attempt(migration, given, index);
+  const after = tryMigration(migration, given, index);
   if (after === undefined) return undefined;
   const conflict = firstChangedPath(before, after, []);
   if (conflict === undefined) return after;
   // A conversion, such as a change of unit, removes the field or is not idempotent. It must not be reapplied.
   const value = valueAt(after, conflict);
-  const twice = valueAt(attempt(migration, copyOf(after), index), conflict);
+  const twice = valueAt(tryMigration(migration, copyOf(after), index), conflict);
   if (value === undefined || uncheckedText(twice) !== uncheckedText(value)) return undefined;
   throw new Error(
     `migrations[${index}].state sets ${pathText(conflict)} to another value than the current methods do for the old ` +
@@ -60,7 +60,7 @@ export function reapplyAddition(state: object, { migration, index, paths }: Addi
 }
 
 /** Runs a migration. Returns undefined if it throws, as it may on items that the current event methods built. */
-function attempt(migration: Migration, fields: Fields, index: number): Fields | undefined {
+function tryMigration(migration: Migration, fields: Fields, index: number): Fields | undefined {
   try {
     return migrateState(migration, fields, index);
   } catch {

@@ -112,7 +112,7 @@ export class OwnershipPeriod {
     // states waits for that acknowledgement.
     const states = this.#states;
     if (states !== undefined && (states.ids().length > 0 || closed.awaitsAcknowledgement)) {
-      await this.#offerStates(closed, states);
+      await this.#handOverStates(closed, states);
     }
     onEnded();
   }
@@ -182,7 +182,7 @@ export class OwnershipPeriod {
   }
 
   /** Waits until the successor has all states, or no node wants them. */
-  async #offerStates(closed: ClosedPeriod, states: CarriedStates): Promise<void> {
+  async #handOverStates(closed: ClosedPeriod, states: CarriedStates): Promise<void> {
     const { context, kinds, hosting, members, index, stored } = this.#options;
     const nextOwner = () => closed.successor?.node ?? kinds.get(hosting.name)!.assignedNodes[index];
     const logTimer = logWhileStuck(context, hosting.name, () => {

@@ -97,7 +97,7 @@ export class Heartbeat {
       await shard.release(claim);
       if (this.#unreleased.get(shard.id) === release) this.#unreleased.delete(shard.id);
     } catch (error) {
-      this.#failed(error);
+      this.#recordFailure(error);
     }
   }
 
@@ -176,7 +176,7 @@ export class Heartbeat {
   async begin(): Promise<void> {
     const askedAt = this.#clock.now();
     const members = this.#unlisted.members();
-    this.#renewed(await this.#store.renewLease(this.#node), askedAt, members);
+    this.#recordRenewal(await this.#store.renewLease(this.#node), askedAt, members);
   }
 
   /** Sends a heartbeat, unless the previous one is still pending. */
@@ -210,19 +210,19 @@ export class Heartbeat {
       // If requests reach the store but replies are lost, heartbeats would renew the lease of a node that cannot work.
       // So a read must succeed first.
       if (this.isLeaseExpired) await this.#store.owned([]);
-      this.#renewed(await this.#store.renewLease(this.#node), startedAt, members);
+      this.#recordRenewal(await this.#store.renewLease(this.#node), startedAt, members);
       this.#reportLoss();
-      if (this.#outage !== undefined) this.#recovered();
+      if (this.#outage !== undefined) this.#recordRecovery();
       // A reply that was delayed by the outage may be too old to renew the lease.
       if (!this.isFailing) this.#notifyListeners();
     } catch (error) {
       this.duplicates.recordHeartbeat(undefined);
-      this.#failed(error);
+      this.#recordFailure(error);
     }
     this.onBeat?.();
   }
 
-  #recovered(): void {
+  #recordRecovery(): void {
     this.#outage = undefined;
     this.#emit({ kind: "store-answers" });
     for (const { shard, claim } of [...this.#unreleased.values()]) this.release(shard, claim);
@@ -235,13 +235,13 @@ export class Heartbeat {
   }
 
   /** Records a failed call to the store, and reports the first one of an outage. */
-  #failed(error: unknown): void {
+  #recordFailure(error: unknown): void {
     if (this.#outage === undefined) this.#emit({ kind: "store-silent", error });
     this.#outage = { error };
   }
 
   /** Records a renewal. The lease is timed from the request, which is the earliest that it can have started. */
-  #renewed(lease: Lease, askedAt: number, members: MemberUids): void {
+  #recordRenewal(lease: Lease, askedAt: number, members: MemberUids): void {
     const { now, nodes, timeline } = lease;
     this.duplicates.recordHeartbeat(lease);
     if (this.isLeaseExpired) this.#lapses++;

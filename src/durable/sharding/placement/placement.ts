@@ -9,7 +9,7 @@ import type { OwnedShard } from "../../store/shared_store.ts";
 import { MOVING_SHARE, STABLE_MS } from "../limits.ts";
 
 /** The factor by which a node may exceed an even share of shards, so that a membership change moves few of them. */
-const SLACK = 1.25;
+const IMBALANCE_FACTOR_MAX = 1.25;
 
 /**
  * Assigns each shard of a kind to a host, so that no shard goes to code that is older than its data. A shard whose
@@ -48,7 +48,7 @@ export function assignByVersion(
  */
 export function assignShards(kind: string, shards: number, nodes: readonly string[]): readonly string[] {
   if (nodes.length === 0) return [];
-  const shardsMax = Math.ceil(SLACK * shards / nodes.length);
+  const shardsMax = Math.ceil(IMBALANCE_FACTOR_MAX * shards / nodes.length);
   const loads = new Map(nodes.map((node) => [node, 0]));
   return Array.from({ length: shards }, (_, index) => {
     let best = "";

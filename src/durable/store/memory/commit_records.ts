@@ -19,7 +19,7 @@ import type { IdempotencyRecord } from "../turn.ts";
 const SAVEPOINT = "savepoint cinema_step";
 
 /** The SQLSTATEs for a statement outside of a transaction, and for a savepoint that does not exist. */
-const ENDED: readonly unknown[] = ["25P01", "3B001"];
+const TRANSACTION_ENDED_CODES: readonly unknown[] = ["25P01", "3B001"];
 
 /** The step attempt that holds the lock on a commit record. */
 interface Holder {
@@ -106,7 +106,10 @@ export class MemoryCommitRecords implements CommitRecords {
 
 /** Awaits a savepoint statement, and returns `false` if its error shows that the step's transaction is not open. */
 function isInside(statement: Promise<unknown>): Promise<boolean> {
-  return statement.then(() => true, (error) => ENDED.includes(error?.code) ? false : Promise.reject(error));
+  return statement.then(
+    () => true,
+    (error) => TRANSACTION_ENDED_CODES.includes(error?.code) ? false : Promise.reject(error),
+  );
 }
 
 function keyOf({ mark }: CommitRecordRows): string {

@@ -83,7 +83,7 @@ export class PgClient implements AnyPostgresClient {
     }
     for (;;) {
       const client = await this.#checkOut();
-      this.#inspect(client);
+      this.#detectMissingInternals(client);
       if ((client.getTransactionStatus?.() ?? IDLE) === IDLE) return this.#connectionOf(client, isSession);
       // Destroy the connection: the application released it in an open transaction, which nothing else would end.
       client.release(true);
@@ -116,7 +116,7 @@ export class PgClient implements AnyPostgresClient {
   }
 
   /** Records which of the required `pg` internals a connected client lacks, for a warning. */
-  #inspect({ connection, getTransactionStatus, _connecting }: PoolClient): void {
+  #detectMissingInternals({ connection, getTransactionStatus, _connecting }: PoolClient): void {
     if (connection === undefined && getTransactionStatus === undefined) {
       this.lacks.add(`client.connection, to ${CAPABILITIES.seeTransaction}`);
     }

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { causesOf, describe } from "../api/errors.ts";
+import { causesOf, describeWithCauses } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import { asRejection, isFailure } from "../history/refusal.ts";
@@ -162,7 +162,9 @@ export class Branches implements GroupHost {
     for (const cause of causesOf(error)) {
       if (!this.#shieldRejections.delete(cause as object)) continue;
       const text = `A shield() has thrown a Rejection in code that was cancelled or has ended, and nothing handles ` +
-        `it: ${describe(cause)}. Its clean-up may be incomplete. Catch the Rejection, or throw another error in the ` +
+        `it: ${
+          describeWithCauses(cause)
+        }. Its clean-up may be incomplete. Catch the Rejection, or throw another error in the ` +
         "step to have it retried";
       // Omit the topic, so that this is not deduplicated: each workflow may have missed different clean-up.
       this.#host.warn({ text });

@@ -9,7 +9,7 @@ import { randomUuid } from "../../../base/random.ts";
 import { type Command, COMMANDS, type Entry, hasUndo, isNotBegun, lengthOfEntry, pageEnd } from "./commands.ts";
 import { siblingsOfFailed } from "./fork_siblings.ts";
 import { endingFlagsOf, type HistoryView, isUnderWay, phaseOf } from "./lifecycle.ts";
-import { numbered, shownName, storedName, waitLabel } from "./names.ts";
+import { numberedName, shownName, storedName, waitLabel } from "./names.ts";
 import { wasForgotten } from "./retention.ts";
 import { taskKey } from "./attempt_record.ts";
 
@@ -73,7 +73,7 @@ export function forkPage(key: string, history: HistoryView, from: string | undef
     refuseFork("it has not ended, so both could run the same steps. Wait for its end, or terminate() it");
   }
   if (history.closing !== undefined) refuseFork("one of its transactions is still open. Try again later");
-  const copied = from === undefined ? NOTHING : copiedBefore(history, from);
+  const copied = from === undefined ? EMPTY_COPY : copiedBefore(history, from);
   const { all, position, heard, repeated } = copied;
   const to = pageEnd<Entry>(all, after, (entry) => lengthOfEntry(entry) + key.length);
   const entries = all.slice(after, to).map((entry) => withNewId(copyOf(entry, key), repeated));
@@ -85,7 +85,7 @@ export function forkPage(key: string, history: HistoryView, from: string | undef
   return { after, total: all.length, entries, heard, admitted, input, scheduledAt, isStrict, endedAt, undoable, owner };
 }
 
-const NOTHING: CopiedHistory = { all: [], position: 0, heard: 0, repeated: new Set(), unkept: [] };
+const EMPTY_COPY: CopiedHistory = { all: [], position: 0, heard: 0, repeated: new Set(), unkept: [] };
 
 /**
  * Gives a new id to each step that the fork repeats. A transaction always gets a new id, because an earlier fork to the
@@ -159,7 +159,7 @@ export function copiedBefore(history: HistoryView, from: string): CopiedHistory 
   }
   const { entries } = history;
   const position = positionOf(entries, from);
-  const undone = undoneIn(history, position);
+  const undone = undoneCommandsIn(history, position);
   const { end: heard, repeated, unkept } = siblingsOfFailed(entries, position, undone);
   const all = entries.slice(0, heard);
   /** Whether each pending command is a step. */
@@ -194,7 +194,7 @@ function withoutWinners(entry: Entry): Entry {
 }
 
 /** The steps and calls whose undo has started, except undos of losing branches that the fork copies too. */
-function undoneIn({ undone, entries, log }: HistoryView, position: number): Set<string> {
+function undoneCommandsIn({ undone, entries, log }: HistoryView, position: number): Set<string> {
   const names = new Set(undone);
   for (const entry of entries) {
     if ("asked" in entry && log?.[taskKey(entry.asked.name, true)] !== undefined) names.add(entry.asked.name);
@@ -220,8 +220,10 @@ function positionOf(entries: readonly Entry[], from: string): number {
   const find = (name: string) => exactly(name) < 0 ? exactly(waitLabel(name)) : exactly(name);
   const position = find(from) < 0 ? find(storedName(from)) : find(from);
   if (position < 0) refuseFork(`it has no step "${from}"; see its history()`);
-  if (find(numbered(from, 2)) >= 0) {
-    refuseFork(`it has "${from}" more than once: say which, as in "${numbered(from, 1)}" or "${numbered(from, 2)}"`);
+  if (find(numberedName(from, 2)) >= 0) {
+    refuseFork(
+      `it has "${from}" more than once: say which, as in "${numberedName(from, 1)}" or "${numberedName(from, 2)}"`,
+    );
   }
   return position;
 }

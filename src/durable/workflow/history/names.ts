@@ -23,7 +23,7 @@ export function labelInBranch(prefix: string, label: string, isWait: boolean): s
 }
 
 /** Returns the name for a repeated label, such as `pay#2`. */
-export function numbered(label: string, number: number): string {
+export function numberedName(label: string, number: number): string {
   return `${label}${NUMBER_SIGN}${number}`;
 }
 
@@ -45,5 +45,5 @@ export function numberOf(name: string): number {
 /** The stored name for one that a user has given. The first use of a label has no number, but users may say `pay#1`. */
 export function storedName(given: string): string {
   const label = labelOf(given);
-  return given === numbered(label, 1) ? label : given;
+  return given === numberedName(label, 1) ? label : given;
 }

@@ -70,7 +70,7 @@ export class RunIndex {
     this.#isRefreshing = true;
     this.#isStale = false;
     // Retry without reporting the error, because failing commits already report store errors.
-    this.#readAndFill().then((isDone) => this.#refreshed(isDone), () => this.#refreshed(false));
+    this.#readAndFill().then((isDone) => this.#finishRefresh(isDone), () => this.#finishRefresh(false));
   }
 
   /** Stops retrying. */
@@ -78,7 +78,7 @@ export class RunIndex {
     this.#retry?.cancel();
   }
 
-  #refreshed(isDone: boolean): void {
+  #finishRefresh(isDone: boolean): void {
     this.#isRefreshing = false;
     this.#changesDuringRead = undefined;
     this.#failures = isDone ? 0 : this.#failures + 1;

@@ -12,14 +12,14 @@ import { HeldError } from "../api/errors.ts";
 import type { WorkflowOptions } from "../api/kind.ts";
 
 /** Returns the delay for an input. Its result has yet to be checked. */
-export type DelayOf = (input: unknown) => unknown;
+export type DelayFunction = (input: unknown) => unknown;
 
 /**
  * The option as a function; undefined if the kind has none.
  *
  * @throws {TypeError | RangeError} If it is invalid.
  */
-export function checkDelay(kind: string, delay: WorkflowOptions<unknown, unknown>["delay"]): DelayOf | undefined {
+export function checkDelay(kind: string, delay: WorkflowOptions<unknown, unknown>["delay"]): DelayFunction | undefined {
   if (delay === undefined || typeof delay === "function") return delay;
   checkNumber(`the delay of "${kind}"`, delay, { min: 0 });
   if (delay > DELAY_MAX_MS) throw new RangeError(`Cannot host "${kind}": its delay of ${delay} ms exceeds ten years`);

@@ -117,14 +117,14 @@ export class LenientEnd<C extends Command> {
 
   /** Why the workflow is held, if a part of its code sleeps before a step, and nothing awaits that part. */
   async findSleepingWork(): Promise<string | undefined> {
-    if (this.#host.strict || this.#sleepers().length === 0) return undefined;
+    if (this.#host.strict || this.#droppedSleeps().length === 0) return undefined;
     const name = await this.#findUnawaitedStep(SLEEPS_AHEAD_MAX);
     if (name === undefined) return undefined;
     return `its code has ended without awaiting the part that sleeps before the step "${name}" ${STRICT_HINT}`;
   }
 
   /** The dropped sleeps after which the code may have more to do. */
-  #sleepers(): C[] {
+  #droppedSleeps(): C[] {
     return this.dropped.filter(({ kind, promise }) => kind === "sleep" && promise!.isUsed && !promise!.hasLost);
   }
 
@@ -137,7 +137,7 @@ export class LenientEnd<C extends Command> {
     if (copy === undefined) return undefined;
     const host = copy.#host;
     for (let left = sleeps; left > 0 && host.steps().length === 0; left--) {
-      const sleepers = copy.#sleepers();
+      const sleepers = copy.#droppedSleeps();
       for (const { name } of sleepers) copy.#dropped.delete(name);
       await host.activate(() => sleepers.forEach(({ resolve }) => resolve(undefined)));
     }

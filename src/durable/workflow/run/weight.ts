@@ -17,7 +17,7 @@ const EXTRA_WEIGHT = { comma: 8, container: 24 } as const;
 /** The weight that takes half of the heap, in multiples of `bulkLength()`. */
 const HALF_HEAP_BULKS = 8;
 
-const CODES = { quote: 0x22, comma: 0x2c, bracket: 0x5b, backslash: 0x5c, brace: 0x7b } as const;
+const CHAR_CODES = { quote: 0x22, comma: 0x2c, bracket: 0x5b, backslash: 0x5c, brace: 0x7b } as const;
 
 /** The weight that takes half of this process's heap. */
 export function halfHeapWeight(): number {
@@ -29,9 +29,9 @@ export function weightOf(json: string): number {
   let weight = json.length;
   for (let at = 0; at < json.length; at++) {
     const code = json.charCodeAt(at);
-    if (code === CODES.quote) at = endOfString(json, at);
-    else if (code === CODES.comma) weight += EXTRA_WEIGHT.comma;
-    else if (code === CODES.bracket || code === CODES.brace) weight += EXTRA_WEIGHT.container;
+    if (code === CHAR_CODES.quote) at = endOfString(json, at);
+    else if (code === CHAR_CODES.comma) weight += EXTRA_WEIGHT.comma;
+    else if (code === CHAR_CODES.bracket || code === CHAR_CODES.brace) weight += EXTRA_WEIGHT.container;
   }
   return weight;
 }
@@ -40,7 +40,7 @@ export function weightOf(json: string): number {
 function endOfString(json: string, start: number): number {
   for (let end = json.indexOf('"', start + 1); end >= 0; end = json.indexOf('"', end + 1)) {
     let backslashes = 0;
-    while (json.charCodeAt(end - 1 - backslashes) === CODES.backslash) backslashes++;
+    while (json.charCodeAt(end - 1 - backslashes) === CHAR_CODES.backslash) backslashes++;
     if (backslashes % 2 === 0) return end;
   }
   return json.length;

@@ -5,10 +5,10 @@
  */
 
 /** The methods that may send a query. `next` is that of a stream of rows. */
-const SENDING = /^(execute(Query|TakeFirst(OrThrow)?)?|explain|all|next|transaction)$/;
+const SENDING_METHODS = /^(execute(Query|TakeFirst(OrThrow)?)?|explain|all|next|transaction)$/;
 
 /** The methods that make a Drizzle query awaitable. Calling one sends the query. */
-const AWAITING = /^(then|catch|finally)$/;
+const AWAITING_METHODS = /^(then|catch|finally)$/;
 
 /** Matches the paths of the objects, other than `tx`, from which queries can be built. */
 const BUILDER_ROOT = /^tx\.(schema|query|query\.[^.(]+)$/;
@@ -55,18 +55,18 @@ export class BuilderWatch {
   #call(builder: object, name: string, args: unknown[], path: string): unknown {
     const call = (name: string, args: unknown[]): unknown => Reflect.get(builder, name).apply(builder, args);
     this.#unsent.delete(builder);
-    if (AWAITING.test(name)) {
+    if (AWAITING_METHODS.test(name)) {
       return Reflect.get(Promise.prototype, name).apply(this.#send(() => call("then", [])), args);
     }
-    if (name === "transaction") args = args.map((arg) => this.#nested(arg));
-    const result = SENDING.test(name) ? this.#send(() => call(name, args)) : call(name, args);
+    if (name === "transaction") args = args.map((arg) => this.#watchCallback(arg));
+    const result = SENDING_METHODS.test(name) ? this.#send(() => call(name, args)) : call(name, args);
     // Drizzle's `with` returns its methods in a plain object. Any other plain object is data.
     if (!isProxyable(result) || (Object.getPrototypeOf(result) === Object.prototype && name !== "with")) return result;
     if (typeof Reflect.get(result, "execute") === "function") this.#unsent.set(result, path);
     return this.watched(result, path);
   }
 
-  #nested(arg: unknown): unknown {
+  #watchCallback(arg: unknown): unknown {
     return typeof arg === "function" ? (inner: object): unknown => arg(this.watched(inner)) : arg;
   }
 }

@@ -10,7 +10,7 @@
  * @module
  */
 
-import { CANCELLED, type UnawaitedAction } from "../code/unawaited_commands.ts";
+import { ACTION_BY_RETRY_POLICY, type UnawaitedAction } from "../code/unawaited_commands.ts";
 import type { Step } from "../code/pending.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import type { StoredRejection } from "../history/refusal.ts";
@@ -38,7 +38,7 @@ export const NEEDS_ALL: StepNeeds = {
 
 function actionOf({ unawaitedActions, needsNone }: StepNeeds, { command }: Step): UnawaitedAction | undefined {
   const action = unawaitedActions?.get(command.name);
-  return needsNone && command.undoes === undefined ? CANCELLED[action?.retries ?? "all"] : action;
+  return needsNone && command.undoes === undefined ? ACTION_BY_RETRY_POLICY[action?.retries ?? "all"] : action;
 }
 
 export function isCancelled(needs: StepNeeds, step: Step): boolean {

@@ -8,16 +8,16 @@ import type { Clock } from "../../../base/clock.ts";
 import { hash } from "../../../base/data/rendezvous.ts";
 import { backoffMs } from "../../../base/waiting/backoff.ts";
 import { Rejection } from "../../../errors/errors.ts";
-import { ABORTED, driverErrorOf } from "../../store/postgres/transaction.ts";
+import { driverErrorOf, IN_FAILED_TRANSACTION } from "../../store/postgres/transaction.ts";
 import { HeldError } from "../api/errors.ts";
 import type { Step } from "../code/pending.ts";
 import { CONFLICT_RETRY, CONFLICTS_MS } from "../limits.ts";
 
 /** The SQLSTATEs of a serialization failure and of a deadlock, after which PostgreSQL asks for another try. */
-const CONFLICTS: readonly unknown[] = ["40001", "40P01"];
+const CONFLICT_CODES: readonly unknown[] = ["40001", "40P01"];
 
 /** The `routine` of an error that PL/pgSQL's `raise` has made. */
-const RAISE = "exec_stmt_raise";
+const RAISE_ROUTINE = "exec_stmt_raise";
 
 /** Decides whether, and how soon, one attempt of a step repeats its transaction after a conflict. */
 export class ConflictPauses {
@@ -50,20 +50,20 @@ export class ConflictPauses {
 /** Adds the remedy to the error of an aborted transaction, and the error that the step has `caught`, if it is known. */
 export function withCaughtError(error: unknown, caught: Error | undefined): unknown {
   const aborted = serverErrorOf(error);
-  if (aborted?.code !== ABORTED) return error;
+  if (aborted?.code !== IN_FAILED_TRANSACTION) return error;
   const text = `${aborted.message}. The step has caught the error of a query${caught ? ` (${caught.message})` : ""}, ` +
     "but PostgreSQL cannot continue after one. Run that query in a savepoint, or throw a Rejection";
-  return Object.assign(new Error(text, { cause: caught ?? aborted }), { code: ABORTED });
+  return Object.assign(new Error(text, { cause: caught ?? aborted }), { code: IN_FAILED_TRANSACTION });
 }
 
 /** Whether a conflict with another transaction has rolled this one back, even if the step has caught that error. */
 function isConflict(error: unknown): boolean {
   const found = serverErrorOf(error);
-  const cause = found?.code === ABORTED ? driverErrorOf(found.cause) : found;
-  if (cause === undefined || !CONFLICTS.includes(cause.code)) return false;
+  const cause = found?.code === IN_FAILED_TRANSACTION ? driverErrorOf(found.cause) : found;
+  if (cause === undefined || !CONFLICT_CODES.includes(cause.code)) return false;
   // The server names the routine that has detected a conflict. An error that a function in the database has raised, or
   // that a test has thrown, would only occur again.
-  return "routine" in cause && cause.routine !== undefined && cause.routine !== RAISE;
+  return "routine" in cause && cause.routine !== undefined && cause.routine !== RAISE_ROUTINE;
 }
 
 /** The driver's error, unless the step has turned it into a `Rejection` or a `HeldError`. */

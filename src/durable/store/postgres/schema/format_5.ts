@@ -29,10 +29,11 @@ function lengthOf(text: string): string {
 /** Runs a function as its owner, so callers need no table privileges. The fixed search path prevents shadowing. */
 const AS_OWNER = "security definer set search_path = pg_catalog, pg_temp";
 
-const INVALID = "using errcode = 'invalid_parameter_value'";
+const INVALID_PARAMETER_SQL = "using errcode = 'invalid_parameter_value'";
 
 /** The inbox table has high churn. Vacuum truncation is off, because its lock would block the application. */
-const TABLE = `-- Starts, messages and cancels from outside the cluster, until a node that hosts their kind takes them.
+const INBOX_TABLE_SQL =
+  `-- Starts, messages and cancels from outside the cluster, until a node that hosts their kind takes them.
 create table if not exists cinema.inbox(kind text collate "C" not null, id bigint generated always as identity,
   at timestamptz not null default clock_timestamp(), verb text not null, key text collate "C" not null, text text,
   idempotency_key text, primary key (kind, id))
@@ -40,7 +41,8 @@ create table if not exists cinema.inbox(kind text collate "C" not null, id bigin
 create index if not exists inbox_start on cinema.inbox(${startHash("kind || '/' || key")}) where verb = 'start';`;
 
 /** `cinema.post` reads no row unless it is given an idempotency key, so it causes no serialization failures. */
-const POST = `-- Adds a row. The class Caller calls it with an encoded value; other programs use the functions below.
+const POST_FUNCTION_SQL =
+  `-- Adds a row. The class Caller calls it with an encoded value; other programs use the functions below.
 create or replace function cinema.post(verb text, kind text, key text, value text, idempotency_key text) returns text
 language plpgsql ${AS_OWNER} as $post$
 declare
@@ -49,28 +51,30 @@ declare
   hash text;
 begin
   if verb is null or verb not in ('start', 'tell', 'cancel') then
-    raise exception 'The verb must be start, tell or cancel, but is %', quote_nullable(left(verb, 100)) ${INVALID};
+    raise exception 'The verb must be start, tell or cancel, but is %', quote_nullable(left(verb, 100)) ${INVALID_PARAMETER_SQL};
   end if;
   if kind is null or strpos(kind collate "C", '/') > 0 or ${lengthOf("kind")} not between 1 and 100 then
     raise exception 'Cannot use % as a kind: the name must have 1 to 100 characters, and no slash',
-      quote_nullable(left(kind, 100)) ${INVALID};
+      quote_nullable(left(kind, 100)) ${INVALID_PARAMETER_SQL};
   end if;
   if key is null then
-    raise exception 'Cannot % a key that is null', verb ${INVALID};
+    raise exception 'Cannot % a key that is null', verb ${INVALID_PARAMETER_SQL};
   end if;
   if ${lengthOf("key")} > 1000 then
-    raise exception 'Cannot use a key of % characters: the limit is 1000', ${lengthOf("key")} ${INVALID};
+    raise exception 'Cannot use a key of % characters: the limit is 1000', ${lengthOf("key")} ${INVALID_PARAMETER_SQL};
   end if;
   if octet_length(kind || key) > 2500 then
     raise exception 'Cannot use a kind and a key of % bytes together: the limit is 2500', octet_length(kind || key)
-      ${INVALID};
+      ${INVALID_PARAMETER_SQL};
   end if;
   if octet_length(kind || key || to_json(idempotency_key)::text) > 2500 then
     raise exception 'Cannot use a kind, a key and an idempotency key of % bytes together: the limit is 2500',
-      octet_length(kind || key || to_json(idempotency_key)::text) ${INVALID};
+      octet_length(kind || key || to_json(idempotency_key)::text) ${INVALID_PARAMETER_SQL};
   end if;
   if octet_length(value) > 1048576 and ${lengthOf("value")} > 1048576 then
-    raise exception 'Cannot store a value of % characters: the limit is 1048576', ${lengthOf("value")} ${INVALID};
+    raise exception 'Cannot store a value of % characters: the limit is 1048576', ${
+    lengthOf("value")
+  } ${INVALID_PARAMETER_SQL};
   end if;
   perform ltrim(value, '$~')::json;
   if answer_id is not null then
@@ -86,7 +90,7 @@ begin
       if not found then
         return 'repeated';
       end if;
-      raise exception 'The idempotency key was used before for a message with other content' ${INVALID};
+      raise exception 'The idempotency key was used before for a message with other content' ${INVALID_PARAMETER_SQL};
     end if;
   end if;
   insert into cinema.inbox(kind, verb, key, text, idempotency_key) values (kind, verb, key, value, idempotency_key);
@@ -101,7 +105,7 @@ declare
   rounded numeric;
 begin
   if jsonb_path_exists(value, 'strict $.**{991}') then
-    raise exception 'Cannot store a value that is nested more than 990 levels deep' ${INVALID};
+    raise exception 'Cannot store a value that is nested more than 990 levels deep' ${INVALID_PARAMETER_SQL};
   end if;
   select n into rounded from (select part::numeric from jsonb_path_query(value, 'strict $.**') as part
       where jsonb_typeof(part) = 'number' offset 0) as t(n)
@@ -109,7 +113,7 @@ begin
       else n <> n::float8::text::numeric end limit 1;
   if found then
     raise exception 'JavaScript would round the number %: cast it to text, or round it', left(rounded::text, 100)
-      ${INVALID};
+      ${INVALID_PARAMETER_SQL};
   end if;
   return value::text;
 end $json$;
@@ -132,11 +136,11 @@ begin
   if jsonb_typeof(message) = 'string' then
     raise exception 'A message must be a JSON object, but is the string %. %', left(message::text, 100),
       'It was probably encoded twice: with postgres.js, pass sql.json(value) instead of JSON.stringify(value)'
-      ${INVALID};
+      ${INVALID_PARAMETER_SQL};
   end if;
   if jsonb_typeof(message -> 'type') is distinct from 'string' then
     raise exception 'A message must be a JSON object whose type is a string, but is %',
-      coalesce(left(message::text, 100), 'null') ${INVALID};
+      coalesce(left(message::text, 100), 'null') ${INVALID_PARAMETER_SQL};
   end if;
   perform cinema.post('tell', kind, key, cinema.checked_json_5(message), (message ->> 'type') || ' ' || idempotency_key);
 end $tell$;
@@ -148,7 +152,7 @@ begin
   perform cinema.post('cancel', kind, key, to_jsonb(reason)::text, null);
 end $cancel$;`;
 
-const READING = `-- The oldest row of each hosted kind, and of some other kinds.
+const READ_FUNCTIONS_SQL = `-- The oldest row of each hosted kind, and of some other kinds.
 create or replace function cinema.inbox_heads_5(hosted text[], others_max int)
 returns table(kind text, mark text, verb text, key text) language plpgsql ${FIXED_PLANS} as $heads$
 declare
@@ -204,7 +208,7 @@ begin
   end if;
 end $sequence$;`;
 
-const IMPORT = `-- Puts the lines of an import into their places, including those of the inbox.
+const IMPORT_FUNCTION_SQL = `-- Puts the lines of an import into their places, including those of the inbox.
 create or replace function cinema.take_in_5(this_import text) returns void language plpgsql as $take_in$
 begin
   -- Who gives the import up waits here, and finds no line where this has succeeded.
@@ -218,11 +222,11 @@ begin
 end $take_in$;`;
 
 /** The `security definer` functions. PostgreSQL lets every role call them by default, so that grant is revoked. */
-const PRIVILEGED = ["post", "start", "tell", "cancel", "inbox_sequence_5"];
+const PRIVILEGED_FUNCTIONS = ["post", "start", "tell", "cancel", "inbox_sequence_5"];
 
 /** The names of the functions of this format. */
 export const FUNCTIONS_5: readonly string[] = [
-  ...PRIVILEGED,
+  ...PRIVILEGED_FUNCTIONS,
   ...["checked_json_5", "inbox_heads_5", "inbox_page_5", "take_in_5"],
 ];
 
@@ -230,7 +234,7 @@ function listOf(functions: readonly string[]): string {
   return functions.map((name) => `cinema.${name}`).join(", ");
 }
 
-const GRANTS = `revoke all on function ${listOf(PRIVILEGED)} from public;
+const GRANTS = `revoke all on function ${listOf(PRIVILEGED_FUNCTIONS)} from public;
 
 -- Whoever could write to the store can use what is new.
 do $grants$
@@ -249,4 +253,5 @@ end $grants$;`;
  * The migration locks no table and changes no function that running nodes use. Its objects may already exist, if the
  * rows of an older store were copied into tables created by a later script.
  */
-export const FORMAT_5: string = [TABLE, POST, PLAIN_SQL, READING, IMPORT, GRANTS].join("\n\n") + "\n";
+export const FORMAT_5: string =
+  [INBOX_TABLE_SQL, POST_FUNCTION_SQL, PLAIN_SQL, READ_FUNCTIONS_SQL, IMPORT_FUNCTION_SQL, GRANTS].join("\n\n") + "\n";
