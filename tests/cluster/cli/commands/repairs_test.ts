@@ -98,6 +98,10 @@ Deno.test("retry says that faulty code or a rejected undo holds a workflow again
   await until(async () => (await parcels.ref("1").status()).kind === "held");
   assertMatch(await ok(cinema("retry parcel 1")), /held again: .*Already shipped\n.*by hand and skip it/);
   await fails(cinema("skip parcel 1 --step pack --no-result"), /Pass --undo if you mean the undo/);
+  for (const format of ["", " --json"]) {
+    const { out, err } = await cinema(`skip parcel --status held --step pack --no-result --yes${format}`);
+    assertStringIncludes(out + err, "Pass --undo if you mean the undo");
+  }
   assertEquals(await ok(cinema("skip parcel 1 --step pack --undo")), 'Skipped the undo of the step of "parcel/1"\n');
   await parcels.ref("1").result().catch(String);
 });
