@@ -37,6 +37,20 @@ Deno.test("limit-queue sets, lifts and resets limits, and `cinema queues` shows 
   await fails(cinema("queues order"), /No node hosts "order" with a queue/);
 });
 
+Deno.test("--group-limit is refused for a kind without groups, unless it already has such a limit", async () => {
+  await using shop = await openShop();
+  const { cinema } = shop;
+  const entities = shop.entities as Entities;
+  const Deployments = workflow("deployment", () => Promise.resolve());
+  entities.host(Mails, { queue: { concurrency: 10 } });
+  entities.host(Deployments, { queue: { groupLimit: 1 } });
+  await fails(cinema("limit-queue mail --group-limit 1 --concurrency 2"), /has no groups.*queue\.group/);
+  assertEquals((await entities.queue(Mails)).overrides, undefined);
+  assertMatch(await ok(cinema("limit-queue mail --group-limit hosted")), /already had these limits/);
+  for (const limit of ["unlimited", "2"]) await ok(cinema(`limit-queue deployment --group-limit ${limit}`));
+  assertEquals((await entities.queue(Deployments)).groupLimit, 2);
+});
+
 Deno.test("--group pauses, limits and shows one group, while the others continue", async () => {
   await using shop = await openShop();
   const [{ cinema }, entities] = [shop, hostMails(shop)];
@@ -48,6 +62,7 @@ Deno.test("--group pauses, limits and shows one group, while the others continue
   for (const tenant of ["acme", "other"]) await entities.at(Mails, tenant).start(tenant);
   await entities.at(Mails, "other").result();
   await until(async () => (await entities.queue(Mails)).waiting === 1);
+  assertMatch(await ok(cinema("queues")), /1 group paused .* 1 +-\n/);
   await ok(cinema("limit-queue mail --group acme --group-limit 20 --group-rate 5/1.5s"));
   await ok(cinema(["pause-queue", "mail", "--group", HOSTILE, "--for", "1h"]));
   assertMatch(await ok(cinema(["pause-queue", "mail", "--group", HOSTILE, "--for", "2h"])), /^Paused/);
