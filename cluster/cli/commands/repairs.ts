@@ -111,7 +111,8 @@ const PAUSE: Repair = {
   done: (target) => `Paused ${target}`,
   summary: "Pause a workflow until it is resumed",
   details: `Running attempts finish, and children continue. A timeout can still cancel the workflow. ${NEEDS}`,
-  warning: "A paused workflow still takes a slot in its queue. To stop a tenant, use pause-queue with --group.",
+  warning: "A queue still admits paused workflows, so they can use up its limit and rate. If the kind has " +
+    "queue.group, hold back a tenant with pause-queue --group instead.",
   examples: ["order 17", "order --failing"],
 };
 
