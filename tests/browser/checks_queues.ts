@@ -110,7 +110,7 @@ export const QUEUE_CHECKS: readonly Check[] = [
       await entities.pauseQueue(Exports, { group: "acme" });
       const view = (await enter(world, "queues")).locator("#view");
       await view.getByText("hosted: 10").waitFor();
-      assertMatch(await view.innerText(), /Paused groups\s+1/);
+      assertMatch(await view.innerText(), /Paused groups\s+1.*Groups are not shown/s);
       assertEquals([await view.locator("button, input").count(), await view.getByText("acme").count()], [0, 0]);
     },
   },
@@ -148,6 +148,7 @@ export const QUEUE_CHECKS: readonly Check[] = [
       const [from, until] = [new Date("2024-03-01T00:00Z"), new Date("2024-03-03T12:00Z")];
       await entities.schedule(Exports, "sync").set({ every: 5_400_000, input: "acme" });
       await entities.schedule(Exports, "trial").set({ cron: "0 6 * * *", from, until, input: "acme" });
+      await entities.schedule(Exports, "upcoming").set({ every: DAY_MS, from: Date.now() + DAY_MS, input: "acme" });
       // Only a node of an earlier release lets a run become overdue.
       await world.page.route("**/schedules.json", async (route) => {
         const json = await (await route.fetch()).json();
@@ -160,9 +161,14 @@ export const QUEUE_CHECKS: readonly Check[] = [
       assertMatch(await row("trial").innerText(), /ended\s+0 6 \* \* \* UTC\s+from 1 Mar 2024.*until 3 Mar 2024/s);
       assertMatch(await row("stalled").innerText(), /ago\s+overdue/);
       assertEquals(await row("trial").getByRole("button").allTextContents(), ["Trigger", "Backfill", "Delete"]);
+      assertEquals(await row("upcoming").getByRole("button").allTextContents(), ["Pause", "Trigger", "Delete"]);
       await checkLooks(page, "schedules");
       await press(row("trial"), "Backfill");
       await page.getByRole("dialog").getByText("only from 2024-03-01").waitFor();
+      const fields = ["From", "To (the schedule's end if empty)"].map((label) => page.getByLabel(label));
+      const offered = await Promise.all(fields.map((field) => field.getAttribute("placeholder")));
+      assertEquals(offered, ["2024-03-01T00:00:00.000Z", "2024-03-03T12:00:00.000Z"]);
+      await checkLooks(page, "backfill");
       await page.getByRole("dialog").getByLabel("From").fill("2024-01-01");
       await confirm(page, "Backfill");
       await page.getByText("the range has 3 scheduled times").waitFor();

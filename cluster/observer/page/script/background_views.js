@@ -65,7 +65,7 @@ export async function schedulesView(query, known) {
           "actions",
           known.control && !isEnded && scheduleButton(isPaused ? "resume" : "pause", kind, name),
           known.control && scheduleButton("trigger", kind, name),
-          known.admin && backfillButton(kind, name, { from, until }),
+          known.admin && backfillButton(kind, name, { from, until }, known.at),
           known.admin && deleteScheduleButton(kind, name),
         )),
   });

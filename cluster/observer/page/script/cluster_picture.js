@@ -157,7 +157,7 @@ function makeNode() {
 
 /** @param {string} id */
 function shorten(id) {
-  return id.length <= 18 ? id : `${id.slice(0, 8)}…${id.slice(-8)}`;
+  return id.length <= 18 ? id : `${id.slice(0, 8)}…${id.slice(-6)}`;
 }
 
 /**

@@ -89,7 +89,9 @@ function drawLimits(queue, { admin }) {
  */
 function drawGroups(queue, sought, { admin, at }) {
   const { kind, groups, hasGroups, idle } = queue;
-  if (groups === undefined) return [];
+  if (groups === undefined) {
+    return [hasGroups && box("p", "empty", "Groups are not shown, because the observer has hide, or lacks data.")];
+  }
   const hasNames = groups.some(({ name }) => name !== "");
   // Groups can be left over from a deployment that had them.
   if (hasGroups === false && !hasNames) return [];
