@@ -50,8 +50,9 @@ export class PresenceNotifier {
   readonly #tabs: PresentTabs;
   #handler: string;
   #hasExisted: boolean;
-  /** The JSON that was last stored (`#saved`) and last delivered to the actor (`#delivered`); undefined if unknown. */
+  /** The JSON that was last stored, or undefined if that is unknown. */
   #saved: string | undefined;
+  /** The JSON that was last delivered to the actor, or undefined if that is unknown. */
   #delivered: string | undefined;
   readonly #rounds: RoundResults<true> = new RoundResults();
   /** The loop's three waits: for the next change or expiry, between notifications, and after a failure. */

@@ -23,8 +23,9 @@ export class ShardPresence implements PresenceTracker {
   readonly #runtime: Runtime;
   /** The notifiers, by actor name (`kind/key`). */
   readonly #notifiers: Map<string, PresenceNotifier> = new Map();
-  /** For each kind, the load of its stored presence records. `#retries` has the timers that retry failed loads. */
+  /** For each kind, a promise that resolves when its stored presence records have been loaded. */
   readonly #restored: Map<string, Promise<void>> = new Map();
+  /** For each kind whose load has failed, the timer that retries the load. */
   readonly #retries: Map<string, ClockTimer> = new Map();
   #shutdown: Disposable | undefined;
   #isClosed = false;

@@ -72,7 +72,7 @@ export class CommitQueue {
   /** How many more turns could be stored within `commitBudgetMs`. */
   #freeCapacity(commitBudgetMs: number): number {
     const { waiting, commitSpeed, closed } = this.#gate;
-    // The asks of a closed gate go on to the next owner, or fail.
+    // A closed commit gate needs no limit, because its asks are forwarded to the next owner, or fail.
     if (closed !== undefined) return Infinity;
     // A newly claimed shard may still be overloaded, so it measures its commit speed with a single turn first.
     const turns = commitSpeed.quickestMs === Infinity ? 1 : commitBudgetMs / commitSpeed.msPerTurn(this.#clock.now());

@@ -20,7 +20,8 @@ export function watchSingletonLists(
   { name, always }: InMemoryKind,
   { kind, peers, clock }: { readonly kind: PlacedKind; readonly peers: Peers; readonly clock: Clock },
 ): ClockTimer {
-  // The digest travels as the version of an offer. No kind has a slash in its name, so none is mistaken for it.
+  // The digest is advertised as the version of a pseudo-kind. No real kind has a slash in its name, so the names cannot
+  // collide.
   const offer = `${name}/always`;
   const digest = hash([...new Set(always)].sort().join("\0"));
   if (always.length > 0) peers.offer(offer, digest);

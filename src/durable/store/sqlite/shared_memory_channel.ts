@@ -133,7 +133,7 @@ export function serveChannel(memory: ChannelMemory, lastId: number, { perform, r
   }
 }
 
-/** Not every runtime decodes shared memory, so it is copied first. */
+/** Decodes text from shared memory. The bytes are copied first, because not every runtime can decode shared memory. */
 function textIn(bytes: Uint8Array, length: number): string {
   return decoder.decode(bytes.slice(0, length));
 }

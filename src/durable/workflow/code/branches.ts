@@ -66,8 +66,9 @@ export class Branches implements GroupHost {
   readonly #changedGroups: Set<BranchGroup> = new Set();
   /** The shields that have ended after a cancel or a return, since the code last blocked. */
   #endedShields: Branch[] = [];
-  /** The number of running shields. `#branchCount` counts the branches of `race` and `map`. */
+  /** The number of running `shield` calls. */
   #shieldCount = 0;
+  /** The number of running branches of `race` and `map`. */
   #branchCount = 0;
   /** The steps already undone. Nested losing branches list the same step, which must be undone only once. */
   readonly #undone: Set<string> = new Set();

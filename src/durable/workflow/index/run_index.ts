@@ -51,7 +51,7 @@ export class RunIndex {
 
   /** How many workflows have started and not ended. */
   get unfinished(): number {
-    // While rows are missing, workflows may end that were never counted.
+    // The counter can be too low while index rows are missing, because workflows that were never counted may end.
     return Math.max(this.#unfinished, this.held.size);
   }
 

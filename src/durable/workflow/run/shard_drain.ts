@@ -36,8 +36,9 @@ export interface ShardDrainActions {
 export class ShardDrain {
   readonly #host: StepsHost;
   readonly #actions: ShardDrainActions;
-  /** The jobs postponed until the drain ends. `#withSlots` is the subset that still holds queue slots. */
+  /** The jobs postponed until the drain ends. */
   readonly #postponed: Set<string> = new Set();
+  /** The postponed jobs that still hold queue slots. */
   readonly #withSlots: Set<string> = new Set();
   /** The jobs whose journals were asked to postpone them. A journal may decline, so each is asked only once. */
   readonly #asked: Set<string> = new Set();
