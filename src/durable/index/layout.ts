@@ -22,7 +22,7 @@ export const INDEX_KIND = "cinema.index";
 export const STAMPS = "~";
 
 /** The stored metadata of one index in a shard. */
-export interface StampedIndex {
+export interface IndexMetadata {
   readonly name: string;
   /** The kind's version and the indexed fields and types, as JSON: all that entries depend on besides actor data. */
   readonly definition: string;
@@ -37,7 +37,7 @@ export interface StampedIndex {
  */
 export interface Stamp {
   readonly epoch: number;
-  readonly indexes: readonly StampedIndex[];
+  readonly indexes: readonly IndexMetadata[];
 }
 
 /** The names of the two collections that store an index: the sorted entries, and each actor's entry by key. */

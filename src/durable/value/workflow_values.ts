@@ -15,7 +15,7 @@ import { decode, encode } from "./storable.ts";
 
 export { isEqual } from "./storable.ts";
 
-const OPTIONS: EncodeOptions = trimmingErrors(asData);
+const DEFAULT_ENCODE_OPTIONS: EncodeOptions = trimmingErrors(asData);
 
 /** Options for {@linkcode encodeValue} that refuse an error which would lose a field. */
 export const WHOLE_ERRORS: EncodeOptions = { fallback: asData };
@@ -26,14 +26,18 @@ export const WHOLE_ERRORS: EncodeOptions = { fallback: asData };
  * @throws {TypeError} If the value cannot be stored.
  * @throws {RangeError} If it is too large.
  */
-export function encodeValue(value: unknown, what: string, options: EncodeOptions = OPTIONS): string | undefined {
+export function encodeValue(
+  value: unknown,
+  what: string,
+  options: EncodeOptions = DEFAULT_ENCODE_OPTIONS,
+): string | undefined {
   return storedForm(value, what, { ...options, onArrayLoss: (loss) => warnOfArrayLoss(loss, what) });
 }
 
 /** Like {@linkcode encodeValue}, but it refuses an array that would lose its class or its named fields. */
 export function encodeWholeValue(value: unknown, what: string): string | undefined {
   return storedForm(value, what, {
-    ...OPTIONS,
+    ...DEFAULT_ENCODE_OPTIONS,
     onArrayLoss: ({ text }) => {
       throw new TypeError(`Cannot store ${what}: it has ${text}`);
     },
