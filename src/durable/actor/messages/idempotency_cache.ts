@@ -92,7 +92,8 @@ export class IdempotencyCache {
     const ids = [...new Set([id, ...ahead])];
     const rows = await Promise.all(ids.map(read));
     this.#lookedUpId = id;
-    // Rolled-back duplicates are not in `waiting`, so retain earlier replies for as long as they fit.
+    // Retain the replies that earlier lookups have fetched, for as long as they fit. A duplicate whose turn was rolled
+    // back still needs its reply, but is not listed in `waiting`.
     for (const { answer } of this.#fetched?.values() ?? []) lengthLeft -= answer.length;
     if (this.#fetched === undefined || lengthLeft < 0) this.#fetched = new Map();
     if (rows[0] === undefined) this.#lookupsLeft--;

@@ -81,6 +81,7 @@ export class ClosedPeriod {
     return this.#offerEnded.promise;
   }
 
+  /** Stops offering the states of the actors to the next owner. Only the first result counts. */
   endOffer(result: Exclude<StateOffer, "open">): void {
     if (this.#offer === "open") this.#offer = result;
     this.#offerEnded.resolve();

@@ -70,7 +70,7 @@ export class ShardDrain {
     this.watch();
   }
 
-  /** Keeps checking for as long as the shard waits to move, or its process is closing. */
+  /** Schedules the next periodic check of the drain, if the shard is waiting to move or its process is closing. */
   watch(): void {
     if (this.#isClosed || !(this.#isMoving || this.#isDraining)) return;
     this.#timer ??= this.#host.clock.schedule(SHARD_DRAIN.checkMs, () => this.#check());
