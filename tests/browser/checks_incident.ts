@@ -130,7 +130,7 @@ export const INCIDENT_CHECKS: readonly Check[] = [
         await press(dialog, "Retry 3 workflows");
         await dialog.getByText("Finished: 3 still held.").waitFor();
         assertMatch(await dialog.innerText(), remedy);
-        assertEquals(await dialog.getByText("cancellation is stored").count(), 0);
+        assertEquals(await dialog.getByText("need not cancel again").count(), 0);
         await checkLooks(page, "retry_all_held");
         await confirm(page, "Close");
 
@@ -143,7 +143,7 @@ export const INCIDENT_CHECKS: readonly Check[] = [
         await press(dialog, "Cancel workflow");
         await dialog.getByRole("heading", { name: "Cancel: 1 workflow is still held" }).waitFor();
         assertMatch(await dialog.innerText(), remedy);
-        assertMatch(await dialog.innerText(), /The cancellation is stored/);
+        assertMatch(await dialog.innerText(), /You need not cancel again/);
         await checkLooks(page, "cancel_after");
         assertEquals([await page.locator(".toast").count(), (await entities.at(Orders, "1").status()).kind], [
           0,
