@@ -47,6 +47,23 @@ function setUp(database: Store = new MemoryStore()) {
 
 const OUTAGE = 'Step "send" failed # times: HTTP 503 for request #';
 
+Deno.test("an observer without data or control counts failed jobs, but shows neither keys nor errors", async () => {
+  const { sim, start } = setUp();
+  const { entities, run } = await start("a");
+  await run("plain", "ada@example.com");
+  await run("limited", "bob@example.com");
+  const failuresWith = async (rights: object) => {
+    using page = observer(entities.system, { clock: entities.system.clock, token: TOKEN, ...rights });
+    return (await client(page, (promise) => sim.run(promise)).read("troubles.json")).recentFailures;
+  };
+  const hidden = await failuresWith({});
+  assertEquals(hidden.map(({ kind, count }: never) => ({ kind, count })), [{ kind: "mail", count: 2 }]);
+  assertEquals(JSON.stringify(hidden).match(/example\.com|HTTP/g), null);
+  for (const rights of [{ data: true }, { control: true }]) {
+    assert(JSON.stringify(await failuresWith(rights)).includes("bob@example.com"));
+  }
+});
+
 Deno.test("jobs that have failed for good are grouped by error, without rejections and cancellations", async () => {
   const { sim, start } = setUp();
   const { entities, run, read, failures } = await start("a");

@@ -19,6 +19,8 @@ export const FAILING_FILTER = "status=running&status=undoing&isFailing=true";
 /** The filter for each source that lists workflows. @type {Partial<Record<TroubleGroup["source"], string>>} */
 const FILTERS = { held: "status=held", failing: FAILING_FILTER, failed: "status=undone" };
 
+const FAILED_RECENTLY = "failed for good in the last hour";
+
 /** The word for each source of trouble. */
 const STATUSES = {
   held: "held",
@@ -63,7 +65,9 @@ export function drawAttention(troubles, known) {
   const problems = [
     ...[...groups, ...recentFailures].map((group) => {
       const { source, kind, name, cause, count } = group;
-      const row = source === "unhosted" || source === "inbox" ? drawUnhosted(group) : drawGroup(group, known);
+      const hasNoLinks = source === "unhosted" || source === "inbox" ||
+        (source === "failed" && group.some.length === 0);
+      const row = hasNoLinks ? drawWithoutLinks(group) : drawGroup(group, known);
       return { count, status: STATUSES[source], row: keyed(`${source} ${kind} ${name} ${cause}`, row) };
     }),
     ...slowQueues.map((queue) => ({ count: queue.waiting, status: "waiting", row: drawSlowQueue(queue) })),
@@ -109,14 +113,14 @@ function drawSlowQueue({ kind, waiting, oldestMs, isPaused }) {
 }
 
 /** These cannot be opened or repaired. @param {TroubleGroup} group */
-function drawUnhosted({ source, kind, error, some, count: total }) {
+function drawWithoutLinks({ source, kind, error, some, count: total }) {
   const [who, how] = source === "inbox"
     ? [kind, "has undelivered rows in the inbox"]
-    : [`${count(total)} × ${kind}`, "not finished"];
+    : [`${count(total)} × ${kind}`, source === "failed" ? FAILED_RECENTLY : "not finished"];
   const what = box("p", "", box("strong", "", who), " ", box("span", "soft", how));
   const label = source === "inbox" && "key of the oldest row:";
   const keys = box("p", "some soft", label, ...some.map(({ key }) => html("bdi", {}, key)), total > some.length && "…");
-  return box("li", "", badge(STATUSES.unhosted), box("div", "who", what, keys), errorLines(error));
+  return box("li", "", badge(STATUSES[source]), box("div", "who", what, some.length > 0 && keys), errorLines(error));
 }
 
 /**
@@ -139,7 +143,7 @@ function drawGroup(group, known) {
   const what = {
     held: name === "" ? "held" : `held at or after the step "${name}"`,
     failing: `step "${name}" is failing`,
-    failed: "failed for good in the last hour",
+    failed: FAILED_RECENTLY,
     state: "its data cannot be read",
     timer: `timer "${name}" is failing`,
     tell: `message "${name}" is failing`,
