@@ -4,12 +4,12 @@ import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { Interruption } from "../../../../cluster/cli/errors.ts";
 import { REPAIRS_AT_ONCE } from "../../../../cluster/observer/limits.ts";
 import {
+  type DurableContextOf,
   DurableMethodActor,
   type Entities,
   entity,
   Rejection,
   type StrictContext,
-  type TurnContext,
   workflow,
 } from "../../../../src/durable/mod.ts";
 import { until } from "../../../support/patience.ts";
@@ -291,7 +291,7 @@ Deno.test("a repair that is cut off or interrupted says how far it has come", as
 
 Deno.test("drop removes a delivery that an actor keeps failing on", async () => {
   class Relay extends DurableMethodActor<{ count: number }> {
-    pass(_: object, ctx: TurnContext): void {
+    pass(_: object, ctx: DurableContextOf<Relay>): void {
       ctx.tell(Relays, "bob", { type: "fail" });
     }
     fail(): void {

@@ -176,7 +176,7 @@ Deno.test("a request that arrives at two replicas at the same time takes effect 
   for (const body of [{ action: "rerun", kind: "payout", key: "0" }, ADD]) {
     const posts = shop.pages.map((page) => client(page, (promise) => promise).post(body, headers));
     const [one, other] = await shop.sim.run(Promise.all(posts));
-    assertEquals({ status: one.status, body: one.body }, { status: 200, body: other.body });
+    assertEquals({ status: one!.status, body: one!.body }, { status: 200, body: other!.body });
   }
   assertEquals({ paid: shop.paid, cents: (await shop.first.post(ADD)).body.reply.value }, { paid: ["0"], cents: 10 });
 });

@@ -4,7 +4,7 @@ import { assertEquals } from "@std/assert";
 import { ActorSystem, ask, Rejection } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import {
-  type DurableContext,
+  type DurableContextOf,
   DurableMethodActor,
   Entities,
   entity,
@@ -21,10 +21,10 @@ type How = "fails" | "sleeps" | "hangs" | "is stuck";
 const Jobs = workflow<How, void>("job");
 
 class Invoice extends DurableMethodActor<{ isOpen: boolean }> {
-  open(_: object, ctx: DurableContext) {
+  open(_: object, ctx: DurableContextOf<Invoice>): void {
     ctx.runLater(1, { type: "remind" });
   }
-  remind() {
+  remind(): void {
     throw new Error("No address");
   }
 }
@@ -123,7 +123,7 @@ Deno.test("an inspector's retry() and drop() whose answers are lost return true,
   await sim.run(ask(a.at(Invoices, "1")).open({}));
   await sim.advance(100);
   const invoice = a.inspect(Invoices, "1");
-  const [{ id }] = await sim.run(Array.fromAsync(invoice.pending()));
+  const { id } = (await sim.run(Array.fromAsync(invoice.pending())))[0]!;
   assertEquals(await service.withLostAnswers(() => invoice.retry(id)), true);
   assertEquals(await service.withLostAnswers(() => invoice.drop(id)), true);
   assertEquals(repairs.map((line) => line.split(" ")[0]), ["retry", "drop"]);

@@ -51,8 +51,7 @@ test("wake() ends a sleep beside a message or a step only by its name, and never
     approval: (_, { race, receive, sleep }) => race([() => receive("note"), () => sleep(DAY).then(() => "expired")]),
     work: (_, { race, sleep, step }) => race([() => step("do", hang), () => sleep(DAY).then(() => "too slow")]),
     timeout: (_, { receive }) => receive("note", { timeout: DAY }),
-    backoff: (_, { step }) =>
-      step("do", () => Promise.reject(new Error("503")), { backoff: { minMs: DAY, maxMs: DAY } }),
+    backoff: (_, { step }) => step("do", () => Promise.reject(new Error("503")), { backoff: () => DAY }),
   };
   await live((input, ctx) => codes[ctx.key]!(input, ctx), async (_, clock, entities) => {
     for (const key of Object.keys(codes)) await at(entities, key).start(1);

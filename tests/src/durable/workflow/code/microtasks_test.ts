@@ -67,7 +67,7 @@ Deno.test("stored workflows that depend on the number of microtasks continue wit
       await address.send({ type: "go" });
       await clock.advance(1_000);
       const { kind, error } = await address.status();
-      assert(kind === "done" || kind === "undone", `${address.path} is ${kind}: ${error}`);
+      assert(kind === "done" || kind === "undone", `A workflow is ${kind}: ${error}`);
     }
   }));
 
