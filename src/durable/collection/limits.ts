@@ -36,7 +36,7 @@ export const READ_AHEAD_LENGTH_MAX = 4_194_304;
 /** The maximum number of turns that load rows concurrently. */
 export const LOADING_TURNS_MAX = 256;
 
-/** The characters that a turn may load before it counts towards {@linkcode LARGE_LOADING_TURNS_MAX}. */
+/** The number of characters that a turn may load before it counts towards {@linkcode LARGE_LOADING_TURNS_MAX}. */
 export const SMALL_LOAD_LENGTH = 65_536;
 
 /** The maximum number of concurrent turns that load more than {@linkcode SMALL_LOAD_LENGTH}, to bound memory. */

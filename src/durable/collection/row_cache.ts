@@ -7,7 +7,10 @@ import { lowerBound, SortedSet } from "../../base/data/sorted_set.ts";
 import { END, NEXT } from "../store/row_keys.ts";
 import { type CollectionRow, ROW_OVERHEAD, type Span } from "../store/rows.ts";
 
-/** A cached row. An immutable one that was written here keeps its `value`, which needs no decoding or migration. */
+/**
+ * A cached row. If the kind never changes rows in place (`hasPlainData`), a row that this actor has written also keeps
+ * its `value`, so reading it needs no decoding or migration.
+ */
 export interface CachedRow extends CollectionRow {
   readonly value?: unknown;
 }

@@ -45,7 +45,7 @@ export class RowLoader {
   #lastMiss: CacheMiss | undefined;
   readonly #lastMissByCollection: Map<string, CacheMiss> = new Map();
 
-  /** `room` applies backpressure: before each page, the loader awaits its result until that is undefined. */
+  /** `waitForCapacity` applies backpressure: before each page, the loader awaits its result until that is undefined. */
   constructor(source: RowSource, entityId: string, room?: () => Promise<void> | undefined) {
     this.#source = source;
     this.#entityId = entityId;
@@ -148,7 +148,10 @@ export class RowLoader {
     }
   }
 
-  /** Reads a page, and returns whether the length limit truncated it. Few turns may read long pages concurrently. */
+  /**
+   * Reads a page, and returns whether the length limit truncated it. A turn that has already loaded much reads longer
+   * pages, and needs a second permit, which only a few turns can hold at once.
+   */
   async #read(
     read: (lengthMax: number) => Promise<readonly CollectionRow[]>,
   ): Promise<{ readonly rows: readonly CollectionRow[]; readonly isCut: boolean }> {

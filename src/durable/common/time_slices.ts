@@ -10,7 +10,10 @@ import { Queue } from "../../base/data/queue.ts";
 /** The length of a time slice, after which no new task starts. It is long enough that trivial tasks rarely yield. */
 const SLICE_MS = 20;
 
-/** The pause after a slice, as a fraction of its length. A commit or a join needs many event loop iterations. */
+/**
+ * The pause after a slice, as a fraction of its length. A single yield would not be enough, because a commit or a
+ * cluster join needs many event loop iterations.
+ */
 const SLICE_PAUSE = { share: 0.1, maxMs: 50 } as const;
 
 /**

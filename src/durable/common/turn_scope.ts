@@ -37,7 +37,10 @@ export class TurnScope {
     return running?.isMissing !== true;
   }
 
-  /** The turn of `actor` that has started the running code, if that turn is over. */
+  /**
+   * Returns the finished turn of `actor` that started the running code. Returns undefined if that turn is still
+   * running, or if no turn of `actor` started the code.
+   */
   static endedOf(actor: object): TurnScope | undefined {
     const scope = running?.getStore();
     return scope?.isOver && scope.actor === actor ? scope : undefined;

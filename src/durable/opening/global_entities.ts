@@ -9,7 +9,10 @@
 import { backgroundClock } from "../../base/clock.ts";
 import { warn } from "../../base/log.ts";
 
-/** The search repeats, as the global may be assigned at any time. The interval is shorter than a code edit takes. */
+/**
+ * The interval between searches of the globals, since a program may assign one at any time. It is shorter than a code
+ * edit takes, so the warning comes before the first reload.
+ */
 const SEARCH_INTERVAL_MS = 500;
 
 /** How deep the search goes below a global, and how many properties of one object it looks at. */

@@ -3,7 +3,8 @@
  *
  * A step has two rows in the `answered` table. The first transaction to commit the *commit record* decides the step:
  * either an attempt, with its writes, or the runner, when it abandons the step. The same commit adds the *outcome*,
- * which is deleted once it is in the history. The record holds no data, and is kept if a stale attempt may resume.
+ * which is deleted once it is in the history. The record holds no data. If an abandoned attempt may still resume, the
+ * record is kept, so that the attempt cannot commit.
  * @module
  */
 
@@ -58,7 +59,10 @@ export interface TransactionAttempt {
 export interface OpenCommitRecord {
   /** Adds the outcome. Returns `false` if the code of the step has ended the transaction. */
   write(outcome: string): Promise<boolean>;
-  /** Makes the transaction fail, and releases its locks. A rollback would let later statements commit one by one. */
+  /**
+   * Puts the transaction into the failed state, which releases its locks. It is not rolled back, because the step's
+   * later statements would then run outside a transaction, and commit one by one.
+   */
   fail(): Promise<void>;
   /** Reports the transaction's outcome to a store that does not take part in it. */
   ended?(hasCommitted: boolean): void;

@@ -22,7 +22,9 @@ const MARKER_PREFIX = "ended-step:";
 /** Matches the id of an ended-step marker. The id of an ordinary record never matches, because it contains a space. */
 const MARKER_ID = /^ended-step:([\w-]+):[\w-]+$/;
 
-/** The end of the id that `AttemptSends` gives to a message: the key of the step, and a number. */
+/**
+ * Matches the end of the idempotency key that `AttemptSends` gives to a step's message: the step's key and a number.
+ */
 const STEP_RECORD_ID = / ([\w-]+) [\d.]+$/;
 
 /** A pagination cursor over idempotency records, which are sorted by expiry time. */

@@ -1,6 +1,6 @@
 /**
- * Turns the lines of an export into the rows that a store stages during an import. The order in which a line's fields
- * are read decides which error a damaged line gets.
+ * Turns the lines of an export into the rows that a store stages during an import. If several fields of a line are
+ * invalid, the error names the first one that is read, so keep the order of the reads.
  * @module
  */
 

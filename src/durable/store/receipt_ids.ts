@@ -1,11 +1,12 @@
 /**
- * The ids and the place of receipts in the table of idempotency records. See `host/receipts.ts` for their purpose.
+ * Defines how receipts are stored in the table of idempotency records. A receipt records that an operator's repair was
+ * carried out, so that a resent request does not repeat it. See `host/receipts.ts` for their purpose.
  * @module
  */
 
 import { entityIdOf, kindOf } from "./turn.ts";
 
-/** The prefix of the id of a receipt for Cinema's own resends. */
+/** The id prefix of a receipt that detects a repair which Cinema itself has sent again. */
 export const REPAIR_ID = "~repair ";
 
 /** The prefix of the id under which the result of an HTTP request's change is stored. */

@@ -46,7 +46,10 @@ export class AskThrottle {
   readonly #delaysMs: WeakMap<Cell, number> = new WeakMap();
   /** The number of queued asks that may be shed. */
   #waiting = 0;
-  /** The longest timeout that has expired. Asks with a clearly longer one wait only for the CPU, like tells. */
+  /**
+   * The longest timeout of an ask that expired while its turn waited for a commit. An ask with a clearly longer timeout
+   * is never shed here: like a tell, it waits only for the CPU.
+   */
   #timeoutMs = 0;
   /** The fastest commit of any shard, which approximates the round-trip time to the store. */
   #quickestMs = Infinity;

@@ -51,7 +51,11 @@ export class CommitQueue {
     return true;
   }
 
-  /** When the last wait for capacity ended, if the actor is within its fair share and so did not cause the wait. */
+  /**
+   * Returns the time until which this actor's ask was delayed by other actors, so that the delay does not count against
+   * it. That is the end of the last wait for capacity. Returns undefined if the actor has more than its fair share of
+   * messages, or a sender waits for its mailbox.
+   */
   waitedForOthersUntil({ queued, isAwaited }: Cell): number | undefined {
     return !isAwaited && queued + 1 <= this.#lastAdmission.turnsEach ? this.#lastAdmission.at : undefined;
   }
@@ -61,7 +65,10 @@ export class CommitQueue {
     this.#front.release();
   }
 
-  /** Reserves capacity for an async handler's turn, but only briefly: the handler may await an ask in this queue. */
+  /**
+   * Reserves capacity for the turn of an async handler that is still running. The reservation expires soon, because the
+   * handler may itself await an ask that is in this queue.
+   */
   async expect(ask: PendingAsk, handled: Promise<unknown>): Promise<void> {
     this.#expectedTurns++;
     await waitAtMost(this.#clock, OVERLOAD.allowedWait * ask.timeoutMs, handled);

@@ -7,7 +7,10 @@ import { COMMIT_LENGTH_MAX } from "../../common/limits.ts";
 import type { IdempotencyRecord } from "../../store/turn.ts";
 import { CACHED_IDEMPOTENCY_RECORDS_MAX, CACHED_REPLY_LENGTH_MAX } from "../limits.ts";
 
-/** How many lookups must find no record before keys are assumed to be new again. */
+/**
+ * After a duplicate, keys are looked up in the store before their messages are handled. This many lookups without a
+ * record end that mode.
+ */
 const LOOKUPS_AFTER_DUPLICATE = 100;
 
 /**

@@ -12,7 +12,8 @@ import type { TellKey } from "./delivery.ts";
 
 /**
  * The version that marks a stored tell as having an idempotency key. No kind has this many migrations, so an older
- * release holds the tell instead of ignoring the key. The larger offset that marks tagged rows may be added to it.
+ * release holds the tell instead of ignoring the key. If the message has type tags, the store adds a larger offset to
+ * the version; see `store/tagged_rows.ts`.
  */
 export const IDEMPOTENT_TELL_VERSION = 900_000_000;
 
@@ -43,7 +44,8 @@ export function readIdempotentTell(stored: AnyMessage): { message: AnyMessage; v
     [KEY_FIELD]: StoredTellKey;
   };
   const direct = isForWorkflow ? { ...message, type: "deliver" } : message;
-  // A direct message to a workflow counts as the same one with and without the option `early`.
+  // A message to a workflow must have the same hash with and without the option `early`, so always hash it with
+  // `early`.
   const content = contentHash(isForWorkflow ? { ...direct, early: true } : direct);
   return { message, version, key: { id, content, keptMs: IDEMPOTENCY_RETENTION_MS, direct } };
 }

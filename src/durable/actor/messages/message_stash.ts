@@ -117,7 +117,10 @@ export class MessageStash {
     forwarded.add(replied);
   }
 
-  /** Handles the rolled-back and deferred messages. A nested call first handles those that are rolled back again. */
+  /**
+   * Handles the rolled-back and deferred messages in order. If a turn is rolled back again meanwhile, the actor calls
+   * this method recursively, so that its message is handled before the remaining ones.
+   */
   async redo(): Promise<void> {
     const outer = this.#redoing;
     for (const next of this.#takeAll()) {

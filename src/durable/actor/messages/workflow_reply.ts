@@ -1,6 +1,7 @@
 /**
  * The reply to `ctx.start`. The actor registers as a watcher of the workflow, as a schedule does, with a note that
- * names the handler. A journal of any release can thus send the reply, and an older actor leaves it in the store.
+ * names the handler. Watchers exist in every release, so a workflow on an older node can send the reply too. If the
+ * actor itself is on an older node, the reply stays in the store.
  * @module
  */
 
@@ -26,7 +27,10 @@ export interface Ended<R> {
 /** Converts a workflow's reply to a message for the handler, with its version. Returns `undefined` for other tells. */
 export type ReplyReader = (tell: AnyMessage) => { readonly message: AnyMessage; readonly version: number } | undefined;
 
-/** Builds the stored note. It records the current message version, so that later migrations apply to the reply. */
+/**
+ * Builds the note that is stored with the watcher, and names the handler `type`. It records the current message
+ * version, so that later migrations apply to the reply.
+ */
 export function replyNote(type: string, version: number): string {
   return `~reply ${version} ${type}`;
 }

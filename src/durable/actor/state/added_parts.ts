@@ -22,7 +22,7 @@ export function parsedParts(fields: object, text: string): StateObjects | undefi
   return text.length > SCANNED_LENGTH_MAX && !hasTags(text) ? addParts(fields, []) : undefined;
 }
 
-// These walks use for-in, because it allocates nothing.
+// The traversals in this file use for-in, because it allocates nothing.
 function addParts(parent: object, parts: object[]): StateObjects {
   if (Array.isArray(parent)) { for (const item of parent) addPart(item, parts); }
   else {

@@ -102,7 +102,10 @@ function contentOf(part: object): readonly unknown[] {
   return part instanceof Map || part instanceof Set ? partsOf(part) : [uncheckedText(part)];
 }
 
-/** Maps each object seen in a state, outside arrays, to its first content hash and its owner, unless it is shared. */
+/**
+ * The objects seen in any state, except those inside arrays. Each has the hash of its content when it was first seen,
+ * and the state that owns it. `state` is undefined once a second state has had the same object.
+ */
 const parts: WeakMap<object, { state: object | undefined; readonly hash: number }> = new WeakMap();
 
 /**
@@ -137,7 +140,10 @@ export function unshareParts(state: object, parent: object = state, path: Path =
   }
 }
 
-/** The objects seen in rows and not in the state, each with the actor instance that stored it and its content then. */
+/**
+ * The objects that were stored in a row, and are not part of the state. Each has the actor instance that stored it
+ * first, and the hash of its content at that time.
+ */
 const rowParts: WeakMap<object, { readonly instance: object; readonly hash: number }> = new WeakMap();
 
 /**

@@ -29,7 +29,7 @@ function watchField(parent: object, name: string, onUse: OnUse): unknown {
   let { value, writable } = Object.getOwnPropertyDescriptor(parent, name)!;
   if (!writable) return value;
   const use = (isChange: boolean, next: unknown): unknown => {
-    // The object may be a constant that the program keeps using.
+    // If watching should stop, restore the ordinary field. The object may be a constant that the program keeps using.
     if (!onUse(isChange)) Reflect.defineProperty(parent, name, { value: next, writable });
     return value = next;
   };

@@ -1,5 +1,5 @@
 /**
- * The two ways to make the snapshot of a state with events.
+ * Encodes the snapshot of an event-sourced state, with or without checking that no data is lost.
  * @module
  */
 

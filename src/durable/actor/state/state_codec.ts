@@ -106,7 +106,10 @@ export function writeState(
   }
 }
 
-/** Distinguishes the getters of initial states from fields. `fields` stands for `state` itself. */
+/**
+ * Returns the test with which the codec skips the getters of initial states. `fields` is the shallow copy of `state`
+ * that is encoded. The copy has no getters, so they are looked up on `state`.
+ */
 function getterPredicateFor(state: object, fields: object): EncodeOptions["isComputed"] {
   if (!hasInitialGetters) return undefined;
   return (parent, name) => isInitialGetter(parent === fields ? state : parent, name);
@@ -152,9 +155,9 @@ export function tooDeep(what: string, path: Path): TypeError {
 }
 
 /**
- * Returns an array's non-index key if that key must fail the turn. In a short array, any such key does. In a long array
- * only -1 does, which is the result of a failed search. Existing programs may have other keys, so those only cause a
- * warning.
+ * Returns a non-index key of an array, which JSON would lose, if that key must fail the turn. In a short array, any
+ * such key does. In a long array only the key -1 does, which comes from assigning to the result of a failed `indexOf`.
+ * Other keys of long arrays cause only a warning, because existing programs may have them.
  */
 export function strayKeyOf(array: readonly unknown[]): string | undefined {
   const isLong = array.length > LISTED_ITEMS_MAX;

@@ -12,7 +12,10 @@ interface QueuedTimer extends Due {
   readonly timer: TimerRow;
 }
 
-/** Which timers come before a message: those that were set before `mark`, and were due at `sentAt`. */
+/**
+ * Determines which timers run before a message: a timer must have been set before position `mark` (see
+ * `ActorTimers.mark`), and be due at `sentAt`.
+ */
 export interface Arrival {
   readonly mark: number;
   /** When the message was sent; undefined means now. */
@@ -28,7 +31,10 @@ export class ActorTimers {
   #skipped: Map<string, number> | undefined;
   /** The errors of async timer handlers that ran ahead of a message, kept for the timer's own delivery to report. */
   #failures: Map<string, { readonly failure: unknown }> | undefined;
-  /** The arrival time assigned to the messages that were queued when a timer ran, up to message number `last`. */
+  /**
+   * The `Arrival` of the messages that were in the mailbox when a timer ran. `last` is the number of the last such
+   * message.
+   */
   #queuedArrival: (Arrival & { readonly last: number }) | undefined;
   #order = 0;
 
@@ -49,7 +55,10 @@ export class ActorTimers {
     return this.#queuedArrival !== undefined && taken <= this.#queuedArrival.last ? this.#queuedArrival : undefined;
   }
 
-  /** Orders new timers after the messages queued now. Otherwise a repeating timer would run before each message. */
+  /**
+   * Records that the messages now in the mailbox come before any timer that is set later. Otherwise a repeating timer
+   * would run again before each of them.
+   */
   recordArrivals(mailbox: Mailbox, now: number): void {
     if (this.arrivalIn(mailbox) !== undefined) return;
     this.#queuedArrival = { mark: this.#order, sentAt: now, last: mailbox.taken + mailbox.queued };

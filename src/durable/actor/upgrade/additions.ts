@@ -49,7 +49,8 @@ export function reapplyAddition(state: object, { migration, index, paths }: Addi
   if (after === undefined) return undefined;
   const conflict = firstChangedPath(before, after, []);
   if (conflict === undefined) return after;
-  // A conversion, such as a change of unit, removes the field or is not idempotent. It must not be reapplied.
+  // The migration has changed an existing value. If it removes the field, or gives another value when it runs twice, it
+  // is a conversion, such as a change of unit, and must not be reapplied.
   const value = valueAt(after, conflict);
   const twice = valueAt(tryMigration(migration, copyOf(after), index), conflict);
   if (value === undefined || uncheckedText(twice) !== uncheckedText(value)) return undefined;

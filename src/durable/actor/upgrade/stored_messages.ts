@@ -42,8 +42,8 @@ export class StoredMessages {
   }
 
   /**
-   * Migrates the timers of an actor. Returns the changes to store, as in a turn: a timer is named after the type of its
-   * message, so that `cancelLater` would not find it under its old name.
+   * Migrates the timers of an actor. Returns the changes to store, in the form of `Turn.timers`. A timer's name
+   * contains its message type, so a timer whose type changes is renamed. Otherwise `cancelLater` would not find it.
    */
   readTimers(timers: readonly TimerRow[]): Map<string, TimerRow | undefined> | undefined {
     const migrated: [old: TimerRow, renamed: TimerRow | undefined][] = [];

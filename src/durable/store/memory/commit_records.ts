@@ -15,7 +15,7 @@ import {
 import { noTransactionError, sqlRunnerOf } from "../postgres/transaction.ts";
 import type { IdempotencyRecord } from "../turn.ts";
 
-/** A savepoint that detects an ended or failed transaction, in which releasing it is an error. */
+/** Creates a savepoint at the start of the step. If releasing it fails later, the transaction has ended or failed. */
 const SAVEPOINT = "savepoint cinema_step";
 
 /** The SQLSTATEs for a statement outside of a transaction, and for a savepoint that does not exist. */
@@ -23,7 +23,10 @@ const TRANSACTION_ENDED_CODES: readonly unknown[] = ["25P01", "3B001"];
 
 /** The step attempt that holds the lock on a commit record. */
 interface Holder {
-  /** Whether the attempt's commit is in flight. Until then its lock can be revoked, which makes it roll back. */
+  /**
+   * Whether the attempt's commit is in flight. Before that, another caller can revoke the lock, and the attempt then
+   * rolls back.
+   */
   isCommitting: boolean;
   readonly released: PromiseWithResolvers<void>;
 }

@@ -10,7 +10,10 @@ const UPLOAD_RATE = { fast: 1_000, least: 15 } as const;
 /** The size in characters from which a delay may be due to the size of a statement or response. */
 const LARGE_TRANSFER_LENGTH = 65_536;
 
-/** How long a link counts as slow after the last evidence. Shorter for reads, whose limit reduces throughput. */
+/**
+ * How long a link counts as slow after the last timeout or late response. The period is shorter for reads, because
+ * limiting them reduces throughput.
+ */
 const SLOW_PERIOD_MS = { uploads: 600_000, reads: 120_000 } as const;
 
 /** The size and timing of one upload or download. */
@@ -36,7 +39,10 @@ export class UploadTimeouts {
     this.#onSlow = onSlow;
   }
 
-  /** The timeout for a statement of `length` characters. One timeout may be a failover, so only repeats extend it. */
+  /**
+   * Returns the timeout for a statement of `length` characters. The assumed upload rate drops only after repeated
+   * timeouts, because a single one may have been caused by a failover.
+   */
   timeoutFor(length: number, now: number): number {
     if (now > this.#slowUntil) this.#timeouts = 0;
     const rate = Math.max(UPLOAD_RATE.fast / 4 ** Math.max(0, this.#timeouts - 1), UPLOAD_RATE.least);

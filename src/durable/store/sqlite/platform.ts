@@ -81,7 +81,7 @@ function startOnNode<T>(main: string, onMessage: (message: T) => void, failed: (
   const text = `const load = process.getBuiltinModule;
     (${main})(load("node:worker_threads").parentPort, load("node:sqlite"))`;
   // A worker inherits flags and `NODE_OPTIONS`, and with them the program's preloads, which must not run again here.
-  // Permissions are flags too, so a process that is restricted passes everything on.
+  // The exception is a process under the permission model, whose worker must inherit the permission flags.
   const isolation = process.permission === undefined ? { execArgv: ["--no-warnings"], env: {} } : {};
   const worker = new threads.Worker(text, { eval: true, ...isolation });
   // `node --watch` posts messages of its own on this port.

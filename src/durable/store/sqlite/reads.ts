@@ -16,8 +16,8 @@ interface PendingRead {
 }
 
 /**
- * Requests in flight at a time. With only one, further reads would queue behind the next commit, and the main thread
- * would have nothing to do during it.
+ * The maximum number of requests in flight. With only one, further reads would queue behind the next commit, and the
+ * main thread would have nothing to do during it.
  */
 const REQUESTS_MAX = 8;
 

@@ -29,7 +29,10 @@ export interface LogRequest {
   readonly head: Uint8Array;
 }
 
-/** A backup. The thread handles no requests while it copies, so a non-zero `stop` is used to abort it. */
+/**
+ * A request to write a backup. The thread handles no other requests while it copies, so the caller aborts the backup by
+ * setting the shared word `stop` to a non-zero value.
+ */
 export interface CopyRequest {
   readonly path: string;
   readonly stop: Int32Array;

@@ -9,7 +9,10 @@ import { NO_TAGS } from "../runs.ts";
 import { DELETED, kindOf } from "../turn.ts";
 import { NUMBERS, type Statement } from "./statements.ts";
 
-/** The values per encoded chunk, more than a full batch has. A workflow that calls 100,000 children has a million. */
+/**
+ * The number of values after which a chunk is encoded. An ordinary full batch has fewer, but the turn of a workflow
+ * that calls 100,000 children has a million.
+ */
 const PARTS_PER_CHUNK = 65_536;
 
 /** Values of this length or more are encoded separately, to avoid a copy. An event may have 16 million characters. */

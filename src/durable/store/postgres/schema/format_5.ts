@@ -11,7 +11,7 @@ import { FIXED_PLANS } from "./sql.ts";
 /** SQL for the unique id of the inbox row aliased `i`: its sequence number and timestamp. See `InboxRow.mark`. */
 export const INBOX_ROW_ID = "i.id || '@' || (extract(epoch from i.at) * 1000000)::bigint";
 
-/** SQL that hashes an entity id for the index of pending starts, because the name may be too long to index. */
+/** SQL that hashes an entity id for the index of pending starts, because the id itself may be too long to index. */
 export function startHash(entityId: string): string {
   return `hashtextextended((${entityId}) collate "C", 0)`;
 }

@@ -114,13 +114,14 @@ export class FileConnection {
     const lost = watch.findLost();
     if (lost === "") this.#stopWithoutFile();
     if (lost === undefined && this.#log === "in-place") return;
-    // Only the first attempt waits, so that later writes fail quickly.
+    // Only the first attempt to replace a lost WAL waits for other connections, so that later writes fail quickly.
     const isFirstAttempt = this.#log === "in-place";
     this.#log = "lost";
     this.#checkNoRivalLog();
     // This connection still has the old WAL open, so a checkpoint saves all its commits.
     if (this.emptyLog(isFirstAttempt ? waitMs : 0)) this.#log = "saved";
-    // Reconnect only if no other connection is open. It would keep the old WAL index, and share no locks with new ones.
+    // Reconnect only if no other connection is open. Such a connection would keep the old WAL index, and share no locks
+    // with new ones.
     if (this.#log !== "saved" || !this.#isOnlyConnection(isFirstAttempt ? EXCLUSIVE_WAIT_MS : 0)) {
       throw this.#lostLogError(lost ?? "-wal");
     }

@@ -46,7 +46,8 @@ export async function tryLock(path: string): Promise<Lock | undefined> {
   let socket: Lock | undefined;
   async function release(): Promise<undefined> {
     await socket?.release();
-    // Close the handle first. Closing it drops all POSIX locks of this process, which could later be another store's.
+    // Close the file handle before the database. Closing a handle drops all POSIX locks that this process has on the
+    // file. If the database were closed first, another store could take its lock, and then lose it here.
     file?.close();
     if (database.isOpen) database.close();
   }
