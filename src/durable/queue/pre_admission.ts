@@ -32,8 +32,18 @@ export function notifyDispatcher(ctx: TurnContext, notify: (dispatcher: SlotDisp
 }
 
 /** Stores the `takeSlot` message of a pre-admitted job. The dispatcher delays it until a slot is free. */
-export function sendPreAdmission({ key, startedAt }: JobRequest, ctx: TurnContext, more?: Partial<TakeSlot>): void {
-  ctx.tell<TakeSlot>({ name: ctx.key }, key, { type: "takeSlot", startedAt, at: EXPIRED_AT, isAhead: true, ...more });
+export function sendPreAdmission(
+  { key, startedAt }: JobRequest,
+  ctx: TurnContext,
+  extraFields?: Partial<TakeSlot>,
+): void {
+  ctx.tell<TakeSlot>({ name: ctx.key }, key, {
+    type: "takeSlot",
+    startedAt,
+    at: EXPIRED_AT,
+    isAhead: true,
+    ...extraFields,
+  });
 }
 
 /** Corrects a status for pre-admitted `jobs` that are not running: they count as waiting, or not at all if done. */
@@ -42,10 +52,13 @@ export function statusWithoutPreAdmitted(
   jobs: readonly PreAdmittedJob[],
   now: number,
 ): StoredStatus {
-  const corrected = <F extends { running: number; waiting: number }>(counts: F, own: readonly PreAdmittedJob[]): F => {
-    const done = own.filter(({ state }) => state === "done").length;
+  const corrected = <F extends { running: number; waiting: number }>(
+    counts: F,
+    preAdmitted: readonly PreAdmittedJob[],
+  ): F => {
+    const done = preAdmitted.filter(({ state }) => state === "done").length;
     // Cap the count, because the dispatcher does not yet know of admissions that are still being committed.
-    const running = Math.min(counts.running - own.length, status.limits.concurrency!);
+    const running = Math.min(counts.running - preAdmitted.length, status.limits.concurrency!);
     return { ...counts, running, waiting: counts.waiting + counts.running - running - done };
   };
   const total = corrected(status, jobs);

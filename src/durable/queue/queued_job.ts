@@ -43,19 +43,19 @@ export interface QueuedJob extends JobRequest, Readonly<Record<SlotName, JobSlot
 }
 
 /** A job that has already started, and is waiting for a `concurrency` slot to resume. */
-export interface ReturningJob extends QueuedJob {
+export interface ResumingJob extends QueuedJob {
   readonly work: ReadyWork;
 }
 
 /** The sort key for admission: jobs with a borrowed slot (0) precede those that need one (1), then by priority. */
-export type Rank = readonly [needsSlot: number, priority: number];
+export type AdmissionRank = readonly [needsSlot: number, priority: number];
 
 /**
  * The sorted indexes ("orders") of a queue's jobs. Their names are stored, and some resemble an unrelated `WorkState`:
  * a job whose work is `"ready"` is in `"returning"`, while `"ready"` holds jobs that have not started. Two more
  * indexes, named as in {@linkcode SLOTS}, hold the jobs that are waiting to borrow that slot.
  */
-export const ORDERS = {
+export const JOB_INDEXES = {
   /** Admitted jobs that are working, by group; see {@linkcode isWorking}. */
   atWork: "running",
   /** Admitted jobs that are idle or waiting to resume, by group. */
@@ -75,15 +75,15 @@ export const ORDERS = {
 } as const;
 
 /** A key in a sorted index of jobs: the name of the index, followed by the sort fields. */
-export type OrderKey = (string | number)[];
+export type JobIndexKey = (string | number)[];
 
 /** Shortens a job key or a group name so that it fits into a row key. */
-export function idOf(text: string): string {
+export function shortIdOf(text: string): string {
   return keepDistinct(text, QUEUE_ID_LENGTH_MAX);
 }
 
 /** Whether a job counts for the `busy` policy. A job called from its own group counts as part of its caller. */
-export function isActive({ isReplaced, groupSlot }: QueuedJob): boolean {
+export function countsForBusyPolicy({ isReplaced, groupSlot }: QueuedJob): boolean {
   return !isReplaced && groupSlot.lender === undefined;
 }
 
@@ -93,7 +93,7 @@ export function isWorking({ isRunning = false, work }: QueuedJob): boolean {
 }
 
 /** Whether a slot is held, and not borrowed. */
-export function isOwn({ isHeld = false, from }: JobSlot): boolean {
+export function isOwnSlot({ isHeld = false, from }: JobSlot): boolean {
   return isHeld && from === undefined;
 }
 
@@ -109,30 +109,30 @@ export function withOwnPriority(job: QueuedJob): QueuedJob {
   return { ...rest, priority: ownPriority };
 }
 
-export function rankOf({ slot, priority }: QueuedJob): Rank {
+export function rankOf({ slot, priority }: QueuedJob): AdmissionRank {
   return [slot.isHeld ? 0 : 1, priority];
 }
 
 /** Returns a job's keys in the sorted indexes. A job that lacks a slot is listed under its group and its lender. */
-export function orderKeysOf(job: QueuedJob | undefined): OrderKey[] {
+export function indexKeysOf(job: QueuedJob | undefined): JobIndexKey[] {
   if (job === undefined) return [];
   const { group, priority, startedAt, serial, slot, groupSlot, work } = job;
   if (job.isRunning) {
-    const order = isWorking(job) ? ORDERS.atWork : ORDERS.resting;
-    const admitted = [order, group, isActive(job) ? 0 : 1, startedAt, serial];
+    const order = isWorking(job) ? JOB_INDEXES.atWork : JOB_INDEXES.resting;
+    const admitted = [order, group, countsForBusyPolicy(job) ? 0 : 1, startedAt, serial];
     if (work?.is !== "ready") return [admitted];
-    const returning = [ORDERS.returning, group, priority, work.placeAt, serial];
-    return [admitted, returning, [ORDERS.returningByAge, work.since, serial]];
+    const returning = [JOB_INDEXES.returning, group, priority, work.placeAt, serial];
+    return [admitted, returning, [JOB_INDEXES.returningByAge, work.since, serial]];
   }
-  const byAge = [ORDERS.waitingByAge, startedAt, serial];
-  if (job.isThrottled) return [byAge, [ORDERS.throttled, group, priority, startedAt, serial]];
-  if (groupSlot.isHeld) return [byAge, [ORDERS.withBothSlots, priority, startedAt, serial]];
-  const keys = [byAge, [ORDERS.lackingSlot, group, ...rankOf(job), startedAt, serial]];
+  const byAge = [JOB_INDEXES.waitingByAge, startedAt, serial];
+  if (job.isThrottled) return [byAge, [JOB_INDEXES.throttled, group, priority, startedAt, serial]];
+  if (groupSlot.isHeld) return [byAge, [JOB_INDEXES.withBothSlots, priority, startedAt, serial]];
+  const keys = [byAge, [JOB_INDEXES.lackingSlot, group, ...rankOf(job), startedAt, serial]];
   const needed = slot.isHeld ? "groupSlot" : "slot";
   const { lender } = job[needed];
   return lender === undefined ? keys : [...keys, [needed, lender, priority, startedAt, serial]];
 }
 
-export function isSame(one: Readonly<OrderKey>, other: Readonly<OrderKey>): boolean {
+export function isSameKey(one: Readonly<JobIndexKey>, other: Readonly<JobIndexKey>): boolean {
   return one.length === other.length && one.every((part, at) => part === other[at]);
 }

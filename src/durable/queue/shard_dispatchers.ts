@@ -9,7 +9,7 @@ import type { TellPacer } from "../host/features.ts";
 import type { Operation, OperationRoutes } from "../host/routes.ts";
 import type { Shard } from "../host/shard.ts";
 import { entityIdOf, keyOf, kindOf } from "../store/turn.ts";
-import { EXPEDITED_MAX, QUEUE_LAG_MS } from "./limits.ts";
+import { EXPEDITED_RELEASES_MAX, QUEUE_LAG_MS } from "./limits.ts";
 import { type ChangeWork, type JobId, type Leave, QUEUE_KIND, type TakeSlot } from "./messages.ts";
 import { SlotDispatcher } from "./slot_dispatcher.ts";
 
@@ -31,14 +31,14 @@ export function dispatchersIn(shard: Shard): ShardDispatchers {
 export class ShardDispatchers implements TellPacer {
   readonly #shard: Shard;
   readonly #routes: Pick<OperationRoutes, "operate">;
-  readonly #others: Pick<TellPacer, "deliver">;
+  readonly #otherTells: Pick<TellPacer, "deliver">;
   readonly #dispatchers: Map<string, SlotDispatcher> = new Map();
 
   /** `routes` reaches other shards if the store is shared. `others` delivers all messages but pre-admissions. */
   constructor(shard: Shard, routes: OperationRoutes | undefined, others: Pick<TellPacer, "deliver">) {
     this.#shard = shard;
     this.#routes = routes ?? shard;
-    this.#others = others;
+    this.#otherTells = others;
   }
 
   /** Returns the dispatcher of a workflow kind's queue, and creates it on first use. */
@@ -52,7 +52,7 @@ export class ShardDispatchers implements TellPacer {
 
   deliver(target: string, message: AnyMessage, send: (changed?: AnyMessage) => Promise<unknown>): Promise<unknown> {
     const isAhead = message.type === "takeSlot" && (message as TakeSlot).isAhead;
-    if (!isAhead) return this.#others.deliver(target, message, send);
+    if (!isAhead) return this.#otherTells.deliver(target, message, send);
     const job = { key: keyOf(target), startedAt: (message as TakeSlot).startedAt };
     // Wait one microtask, because the outbox is notified of a commit just before the dispatcher is.
     return Promise.resolve()
@@ -69,7 +69,7 @@ export class ShardDispatchers implements TellPacer {
   perform(kind: string, operation: DispatcherOperation): void {
     const dispatcher = this.of(kind);
     if (operation.name === "desk.returnPass") dispatcher.returnPass(operation.job);
-    else if (dispatcher.expedited.length < EXPEDITED_MAX) dispatcher.expedited.push(operation.tell);
+    else if (dispatcher.expedited.length < EXPEDITED_RELEASES_MAX) dispatcher.expedited.push(operation.tell);
   }
 
   /** Tells the queue's dispatcher, on whichever node, that a job of this shard no longer needs its slot. */

@@ -39,10 +39,10 @@ export interface WorkCounts extends Readonly<Record<WorkState, number>> {
 }
 
 /** The default for a queue or a group that has no stored counts. */
-export const NO_WORK: WorkCounts = { working: 0, idle: 0, ready: 0 };
+export const ZERO_WORK_COUNTS: WorkCounts = { working: 0, idle: 0, ready: 0 };
 
 /** The initial state of a newly admitted workflow. */
-export const FIRST_WORK: Work = { is: "working", report: 0 };
+export const INITIAL_WORK: Work = { is: "working", report: 0 };
 
 /**
  * The state of a postponed workflow: it cannot start on its node, and has released its slots until it sends `rebook`. A
@@ -55,14 +55,14 @@ export function isPostponed(work: Work | undefined): boolean {
 }
 
 /** Returns the counts after one workflow has changed state, or undefined if they are all zero. */
-export function recount(
+export function updatedWorkCounts(
   counts: WorkCounts | undefined,
   before: Work | undefined,
   after: Work | undefined,
 ): WorkCounts | undefined {
   const aside = Number(isPostponed(after)) - Number(isPostponed(before));
   if (before?.is === after?.is && aside === 0) return counts;
-  const next = { ...counts ?? NO_WORK };
+  const next = { ...counts ?? ZERO_WORK_COUNTS };
   if (aside !== 0) next.aside = (next.aside ?? 0) + aside;
   if (before !== undefined) next[before.is]--;
   if (after !== undefined) next[after.is]++;

@@ -10,7 +10,7 @@
 import { causesOf, describeWithCauses } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import type { Retries } from "../history/lifecycle.ts";
-import { asRejection, isFailure } from "../history/refusal.ts";
+import { asRejection, isBug } from "../history/refusal.ts";
 import { BRANCHES_MAX } from "../limits.ts";
 import { Branch, type CompletedStep, hasAsyncContext } from "./branch.ts";
 import { BranchGroup, type GroupCall, type GroupHost, type GroupOutcome } from "./branch_group.ts";
@@ -37,7 +37,7 @@ export interface BranchesHost {
   leave(command: PendingCommand): void;
 }
 
-const TOO_MANY = `its code runs more than ${BRANCHES_MAX} functions of map() and race() at once: ` +
+const TOO_MANY_BRANCHES = `its code runs more than ${BRANCHES_MAX} functions of map() and race() at once: ` +
   "give map() a limit, as in { concurrency: 100 }";
 
 function wastedMessageWarning(type: string, race: string): Warning {
@@ -71,7 +71,7 @@ export class Branches implements GroupHost {
   /** The number of running branches of `race` and `map`. */
   #branchCount = 0;
   /** The steps already undone. Nested losing branches list the same step, which must be undone only once. */
-  readonly #undone: Set<string> = new Set();
+  readonly #undoneSteps: Set<string> = new Set();
   /** The rejections that shields have thrown, until they are reported. */
   readonly #shieldRejections: WeakSet<object> = new WeakSet();
 
@@ -125,14 +125,14 @@ export class Branches implements GroupHost {
   }
 
   /** Aborts the unshielded `race` and `map` calls that are unfinished when the workflow function returns. */
-  leaveAll(): void {
-    for (const group of this.#groups) this.#leave(group);
+  abortAllAtReturn(): void {
+    for (const group of this.#groups) this.#abortAtReturn(group);
   }
 
   /** Cancels losing branches, and work that has outlived its shield. Called when the code blocks. */
   cancelUnneeded(): void {
     for (const shield of this.#endedShields.splice(0)) {
-      for (const group of shield.groups) this.#leave(group);
+      for (const group of shield.groups) this.#abortAtReturn(group);
       for (const command of shield.commands) if (this.#host.isLate(command.branch)) this.#host.leave(command);
     }
     for (const group of this.#changedGroups) {
@@ -147,7 +147,7 @@ export class Branches implements GroupHost {
    */
   takeFinished(): BranchGroup[] {
     const finished = [...this.#changedGroups].filter((group) =>
-      this.#groups.has(group) && !group.isBusy && !this.#undo(group)
+      this.#groups.has(group) && !group.isBusy && !this.#startNextUndo(group)
     );
     this.#changedGroups.clear();
     for (const { kind, name, parent, wastedMessages, hasForeignLoser } of finished) {
@@ -177,7 +177,7 @@ export class Branches implements GroupHost {
   admit(parent: Branch | undefined): boolean {
     if (this.#host.isLate(parent) || this.#host.hasFailed()) return false;
     if (++this.#branchCount <= BRANCHES_MAX) return true;
-    this.#host.fail(TOO_MANY, undefined);
+    this.#host.fail(TOO_MANY_BRANCHES, undefined);
     return false;
   }
 
@@ -187,7 +187,7 @@ export class Branches implements GroupHost {
 
   accepts({ kind }: BranchGroup, outcome: GroupOutcome): boolean {
     if (!this.#host.checkActive()) return false;
-    if (!("error" in outcome) || !isFailure(outcome.error)) return true;
+    if (!("error" in outcome) || !isBug(outcome.error)) return true;
     // Do not cancel any branch because of a bug, so that the history still matches the code after the fix.
     this.#host.fail(`a function of ${kind}() has failed`, outcome.error);
     return false;
@@ -206,7 +206,7 @@ export class Branches implements GroupHost {
     group.parent?.removeGroup(group);
   }
 
-  #leave(group: BranchGroup): void {
+  #abortAtReturn(group: BranchGroup): void {
     if (!this.#host.isLate(group.parent)) return;
     const isIdle = group.uncancelled.every(({ commands }) => commands.every(({ kind }) => kind === "receive"));
     this.#abort(group, this.#host.unawaited.errorAtReturn(isIdle ? undefined : group.name), "none");
@@ -230,12 +230,12 @@ export class Branches implements GroupHost {
   }
 
   /** Starts the group's next undo. Returns `false` if none is left. */
-  #undo(group: BranchGroup): boolean {
+  #startNextUndo(group: BranchGroup): boolean {
     for (let step; (step = group.nextToUndo()) !== undefined;) {
-      if (this.#undone.has(step.name)) continue;
+      if (this.#undoneSteps.has(step.name)) continue;
       // An undo must not be cancelled, so it runs in its own shield.
       if (!this.#host.undo(step, new Branch(this, undefined), () => group.changeWork(-1))) continue;
-      this.#undone.add(step.name);
+      this.#undoneSteps.add(step.name);
       group.changeWork(1);
       return true;
     }

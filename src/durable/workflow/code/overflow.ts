@@ -16,13 +16,13 @@ const EXACT_LENGTH_MIN = VALUE_LENGTH_MAX / 4;
  * The promise for all further commands of code that cannot continue. It never settles, so it need not keep the handlers
  * that a combinator gives it, and a million such commands take no memory.
  */
-export function stuckPromise(): Promise<never> {
+export function neverSettlingPromise(): Promise<never> {
   const stuck: Promise<never> = Object.assign(new Promise<never>(() => {}), { then: () => stuck });
   return stuck;
 }
 
 /** The error for entries that do not fit into one event; undefined if they do. */
-export function tooLarge(entries: readonly Entry[]): HeldError | undefined {
+export function sizeLimitError(entries: readonly Entry[]): HeldError | undefined {
   let length = 0;
   for (const entry of entries) length += lengthOfEntry(entry);
   if (length <= VALUE_LENGTH_MAX && (length < EXACT_LENGTH_MIN || exactLength(entries) <= VALUE_LENGTH_MAX)) {

@@ -5,7 +5,7 @@
  */
 
 import { optional } from "../../common/optional.ts";
-import { FAILED_RUNS } from "../limits.ts";
+import { FAILED_RUN_LIMITS } from "../limits.ts";
 import type { FailedRun } from "./history.ts";
 import { causeOfEnd, type HistoryView, isDropped, outcomeOf } from "./lifecycle.ts";
 import { textOfRejection } from "./refusal.ts";
@@ -23,19 +23,19 @@ export function failedRunOf(history: HistoryView): FailedRun | undefined {
     error: textOfRejection(refusal),
     ...optional("failedStep", refusal.step),
   };
-  const whole = { ...failure, input: history.input, messages: receivedBy(history) };
-  return lengthOf([whole]) <= FAILED_RUNS.length ? whole : failure;
+  const withPayloads = { ...failure, input: history.input, messages: receivedMessagesOf(history) };
+  return lengthOfRuns([withPayloads]) <= FAILED_RUN_LIMITS.length ? withPayloads : failure;
 }
 
 /** The latest runs that have ended after `since`, as many as a key may keep; undefined if there are none. */
-export function latestOf(runs: readonly FailedRun[], since: number): FailedRun[] | undefined {
-  const kept = runs.filter(({ endedAt }) => endedAt > since).slice(-FAILED_RUNS.most);
-  while (lengthOf(kept) > FAILED_RUNS.length) kept.shift();
+export function retainedFailedRuns(runs: readonly FailedRun[], since: number): FailedRun[] | undefined {
+  const kept = runs.filter(({ endedAt }) => endedAt > since).slice(-FAILED_RUN_LIMITS.most);
+  while (lengthOfRuns(kept) > FAILED_RUN_LIMITS.length) kept.shift();
   return kept.length === 0 ? undefined : kept;
 }
 
 /** The encoded messages that a run has received, excluding asks. */
-export function receivedBy({ entries }: HistoryView): string[] {
+export function receivedMessagesOf({ entries }: HistoryView): string[] {
   const receives = new Set(
     entries.flatMap((one) => "asked" in one && one.asked.kind === "receive" ? one.asked.name : []),
   );
@@ -45,7 +45,7 @@ export function receivedBy({ entries }: HistoryView): string[] {
   });
 }
 
-function lengthOf(runs: readonly FailedRun[]): number {
+function lengthOfRuns(runs: readonly FailedRun[]): number {
   const texts = runs.flatMap(({ error, input = "", messages = [] }) => [error, input, ...messages]);
   return texts.reduce((sum, text) => sum + text.length, 0);
 }

@@ -7,7 +7,7 @@
 import { Rejection } from "../../../errors/errors.ts";
 import { randomUuid } from "../../../base/random.ts";
 import { type Command, COMMANDS, type Entry, hasUndo, isNotBegun, lengthOfEntry, pageEnd } from "./commands.ts";
-import { siblingsOfFailed } from "./fork_siblings.ts";
+import { commandsConcurrentWithFailure } from "./fork_siblings.ts";
 import { endingFlagsOf, type HistoryView, isUnderWay, phaseOf } from "./lifecycle.ts";
 import { numberedName, shownName, storedName, waitLabel } from "./names.ts";
 import { wasForgotten } from "./retention.ts";
@@ -102,14 +102,14 @@ function withNewId(entry: Entry, repeated: ReadonlySet<string>): Entry {
  *
  * @throws {Rejection} If the fork cannot start.
  */
-export function checkBegin(history: HistoryView, note: ForkNote, endedAt: number | undefined): void {
+export function checkForkMayBegin(history: HistoryView, note: ForkNote, endedAt: number | undefined): void {
   const { id, to, undoable, copied } = note;
   if (phaseOf(history) !== "ended" || history.endedAt !== endedAt) refuseFork("it was deleted meanwhile");
   if (copied && wasForgotten(history)) refuseFork("its history was removed meanwhile");
   if (undoable === undefined) return;
   // An unfinished `fork` call to the same target key is no conflict, since only one of the two can start it.
-  const isRival = (other: ForkNote) => other.id !== id && (other.state === "made" || other.to !== to);
-  const owner = history.forks?.find((other) => other.undoable !== undefined && isRival(other));
+  const isCompetingFork = (other: ForkNote) => other.id !== id && (other.state === "made" || other.to !== to);
+  const owner = history.forks?.find((other) => other.undoable !== undefined && isCompetingFork(other));
   if (owner === undefined) return;
   const remedy = owner.state === "made" ? "Fork that one instead" : "If that has not begun, fork to its key again";
   refuseFork(
@@ -151,7 +151,7 @@ export interface CopiedHistory {
 /**
  * The entries before a command, and the later outcomes of the steps and children that were running concurrently, which
  * must not run again. Waits that were pending start over. If the command has no result, the fork also keeps the
- * concurrent commands that succeeded; see `siblingsOfFailed`.
+ * concurrent commands that succeeded; see `commandsConcurrentWithFailure`.
  */
 export function copiedBefore(history: HistoryView, from: string): CopiedHistory {
   if (wasForgotten(history)) {
@@ -160,7 +160,7 @@ export function copiedBefore(history: HistoryView, from: string): CopiedHistory 
   const { entries } = history;
   const position = positionOf(entries, from);
   const undone = undoneCommandsIn(history, position);
-  const { end: heard, repeated, unkept } = siblingsOfFailed(entries, position, undone);
+  const { end: heard, repeated, unkept } = commandsConcurrentWithFailure(entries, position, undone);
   const all = entries.slice(0, heard);
   /** Whether each pending command is a step. */
   const pending = new Map<string, boolean>();
@@ -179,9 +179,11 @@ export function copiedBefore(history: HistoryView, from: string): CopiedHistory 
     if (!isStep) refuseFork(`"${shownName(name)}" has no result to copy: fork from that`);
   }
   const copied = { all, position, heard, repeated, unkept };
-  const gone = inheritedCommands(copied).find(({ name }) => undone.has(name));
-  if (gone !== undefined) {
-    refuseFork(`"${gone.name}" was undone, or its undo had begun, so its effect may be gone: fork from that step`);
+  const undoneCommand = inheritedCommands(copied).find(({ name }) => undone.has(name));
+  if (undoneCommand !== undefined) {
+    refuseFork(
+      `"${undoneCommand.name}" was undone, or its undo had begun, so its effect may be gone: fork from that step`,
+    );
   }
   return copied;
 }
@@ -216,8 +218,8 @@ function inheritedCommands({ all, repeated }: CopiedHistory): Command[] {
 
 /** Returns the index of the command named `from`. Throws if the name is unknown or ambiguous. */
 function positionOf(entries: readonly Entry[], from: string): number {
-  const exactly = (name: string) => entries.findIndex((entry) => "asked" in entry && entry.asked.name === name);
-  const find = (name: string) => exactly(name) < 0 ? exactly(waitLabel(name)) : exactly(name);
+  const indexOfName = (name: string) => entries.findIndex((entry) => "asked" in entry && entry.asked.name === name);
+  const find = (name: string) => indexOfName(name) < 0 ? indexOfName(waitLabel(name)) : indexOfName(name);
   const position = find(from) < 0 ? find(storedName(from)) : find(from);
   if (position < 0) refuseFork(`it has no step "${from}"; see its history()`);
   if (find(numberedName(from, 2)) >= 0) {

@@ -8,7 +8,7 @@ import type { Warning } from "../api/warning.ts";
 import { type Command, COMMANDS, type Entry, isNotBegun } from "./commands.ts";
 
 /** The part of a history, from a failed step on, that a fork from that step copies too. */
-export interface Siblings {
+export interface ConcurrentCommands {
   /** The exclusive end index of the copied entries. */
   readonly end: number;
   /** The copied steps that have no result or were undone, and therefore run again. */
@@ -22,7 +22,11 @@ export interface Siblings {
  * ends at the first outcome that may differ in the fork: that of a wait, a failure or an undone step. The copy extends
  * to the last successful command, and is empty if the command at `position` has a result.
  */
-export function siblingsOfFailed(entries: readonly Entry[], position: number, undone: ReadonlySet<string>): Siblings {
+export function commandsConcurrentWithFailure(
+  entries: readonly Entry[],
+  position: number,
+  undone: ReadonlySet<string>,
+): ConcurrentCommands {
   const results = new Set<string>();
   const waits = new Set<string>();
   const notBegun = new Set<string>();

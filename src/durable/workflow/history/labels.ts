@@ -54,12 +54,12 @@ export function tagChanges(tags: Readonly<Record<string, string | undefined>>): 
 }
 
 /** Computes a workflow's initial tags with the `tags` option. Returns an error if that fails. */
-export function firstTags(tagsOf: () => Readonly<Record<string, string | undefined>>): Tags | HeldError {
+export function initialTags(tagsOf: () => Readonly<Record<string, string | undefined>>): Tags | HeldError {
   try {
     const given = tagsOf();
     if (given instanceof Promise) given.catch(ignore("The promise itself is refused"));
     const labels = applyLabelChanges({}, tagChanges(given));
-    return tooManyTags(labels) ?? labels?.tags ?? {};
+    return tagLimitError(labels) ?? labels?.tags ?? {};
   } catch (error) {
     return new HeldError("the tags function of its kind has failed", error);
   }
@@ -101,7 +101,7 @@ export function applyLabelChanges(stored: Labels, changes: LabelChanges | undefi
 }
 
 /** Returns an error if there are too many tags. Tags accumulate, even across `again`. */
-export function tooManyTags(labels: Labels | undefined): HeldError | undefined {
+export function tagLimitError(labels: Labels | undefined): HeldError | undefined {
   const count = labels?.tags === undefined ? 0 : Object.keys(labels.tags).length;
   if (count <= TAGS_MAX) return undefined;
   return new HeldError(`its code sets more than ${TAGS_MAX} tags: put what varies into their values`);

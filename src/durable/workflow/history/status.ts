@@ -35,8 +35,8 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
   };
 }
 
-export function statusKindOf(life: Lifecycle, held: Hold | undefined): WorkflowStatus["kind"] {
-  switch (phaseOf(life)) {
+export function statusKindOf(lifecycle: Lifecycle, held: Hold | undefined): WorkflowStatus["kind"] {
+  switch (phaseOf(lifecycle)) {
     case "unstarted":
       return "none";
     case "queued":
@@ -47,7 +47,7 @@ export function statusKindOf(life: Lifecycle, held: Hold | undefined): WorkflowS
     case "undoing":
       return held === undefined ? "undoing" : "held";
     case "ended":
-      return outcomeOf(life)?.refusal === undefined ? "done" : "undone";
+      return outcomeOf(lifecycle)?.refusal === undefined ? "done" : "undone";
   }
 }
 

@@ -23,8 +23,10 @@ export function ownsIdempotencyRecords({ isTransaction, copiedFrom }: Command, i
 export function interruptedIdempotencyRecords(history: HistoryView): IdempotencyRecordId[] {
   if (!isTerminated(history)) return [];
   const { entries, forks = [] } = history;
-  const shared = forks.reduce((most, { copied = Infinity }) => Math.max(most, copied), 0);
-  const steps = entries.slice(shared).flatMap((entry) => "asked" in entry && "id" in entry.asked ? entry.asked : []);
+  const entriesSharedWithForks = forks.reduce((most, { copied = Infinity }) => Math.max(most, copied), 0);
+  const steps = entries.slice(entriesSharedWithForks).flatMap((entry) =>
+    "asked" in entry && "id" in entry.asked ? entry.asked : []
+  );
   const open = new Set(history.open.map(({ name }) => name));
   const undone = new Set(history.undone);
   const running = steps.filter((step) =>

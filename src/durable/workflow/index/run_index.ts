@@ -34,13 +34,13 @@ export class RunIndex {
   readonly #backfill: Backfill;
   #unfinished = 0;
   /** The shard's commit position when the counts were read. They include all changes up to it. */
-  #countedAt = 0;
+  #countedAtPosition = 0;
   /** The rows that were stored since the current read began. */
   #changesDuringRead: CommittedChange[] | undefined;
   #isRefreshing = false;
   #isStale = false;
   #failures = 0;
-  #retry: ClockTimer | undefined;
+  #retryTimer: ClockTimer | undefined;
 
   /** The index is empty until {@linkcode RunIndex.refresh} is called. */
   constructor(kind: string, shard: Shard, backfill: Backfill) {
@@ -64,7 +64,7 @@ export class RunIndex {
 
   /** Reads the table again, and retries until that succeeds. */
   refresh(): void {
-    this.#retry?.cancel();
+    this.#retryTimer?.cancel();
     this.#isStale = true;
     if (this.#isRefreshing || !this.#shard.isOpen) return;
     this.#isRefreshing = true;
@@ -75,7 +75,7 @@ export class RunIndex {
 
   /** Stops retrying. */
   close(): void {
-    this.#retry?.cancel();
+    this.#retryTimer?.cancel();
   }
 
   #finishRefresh(isDone: boolean): void {
@@ -85,7 +85,7 @@ export class RunIndex {
     if (this.#isStale) return this.refresh();
     if (isDone || !this.#shard.isOpen) return;
     const delayMs = backoffMs(this.#failures, RETRY);
-    this.#retry = this.#shard.clock.schedule(delayMs, () => this.refresh());
+    this.#retryTimer = this.#shard.clock.schedule(delayMs, () => this.refresh());
   }
 
   /** Loads the counts, and backfills the table if necessary. Returns `false` if a retry is needed. */
@@ -112,14 +112,14 @@ export class RunIndex {
     }
     this.held = held;
     this.#unfinished = counts.unfinished;
-    this.#countedAt = counts.position;
+    this.#countedAtPosition = counts.position;
     this.#changesDuringRead = undefined;
     for (const stored of changesDuringRead) this.#apply(stored);
     return counts.isIndexed;
   }
 
   #apply({ key, change: { status, text, added }, position }: CommittedChange): void {
-    if (position > this.#countedAt) this.#unfinished += added;
+    if (position > this.#countedAtPosition) this.#unfinished += added;
     if (status === "held") this.held.set(key, JSON.parse(text));
     else this.held.delete(key);
   }

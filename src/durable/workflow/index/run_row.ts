@@ -23,7 +23,7 @@ interface FilterFlag {
 }
 
 /** The flags, by their names in a filter. Their tags are stored. */
-export const FLAGS: Readonly<Record<"isPaused" | "isFailing", FilterFlag>> = {
+export const FILTER_FLAGS: Readonly<Record<"isPaused" | "isFailing", FilterFlag>> = {
   isPaused: { tag: "paused", statuses: UNFINISHED },
   isFailing: { tag: "failing", statuses: ["running", "undoing"] },
 };
@@ -37,14 +37,14 @@ export function tagOf(name: string, value: string): string {
 }
 
 /** The history fields that determine a `run` row, besides the status. They are immutable, so `===` finds changes. */
-export type RowSources = Pick<HistoryView, "version" | "failure" | "tags"> & {
+export type RunRowInputs = Pick<HistoryView, "version" | "failure" | "tags"> & {
   readonly held: Hold | undefined;
   readonly isPaused: boolean;
   readonly errors: string | undefined;
 };
 
 /** Captures the history fields that determine the workflow's `run` row. */
-export function rowSourcesOf(history: HistoryView): RowSources {
+export function runRowInputsOf(history: HistoryView): RunRowInputs {
   const { version, failure, tags } = history;
   return {
     version,
@@ -57,7 +57,7 @@ export function rowSourcesOf(history: HistoryView): RowSources {
 }
 
 /** Whether the history `b` still has the field values captured in `a`. */
-export function hasSameSources(a: RowSources, b: HistoryView): boolean {
+export function hasSameRowInputs(a: RunRowInputs, b: HistoryView): boolean {
   return a.version === b.version && a.held === holdOf(b) && a.failure === b.failure && a.isPaused === isPaused(b) &&
     a.tags === b.tags && a.errors === failingErrorsOf(b);
 }
@@ -81,14 +81,14 @@ export function runRowOf(history: HistoryView, before: WorkflowStatus["kind"]): 
   const status = statusKindOf(history, held);
   if (status === "none") return undefined;
   const refusal = status === "undone" ? outcomeOf(history)?.refusal : undefined;
-  const failure = FLAGS.isFailing.statuses.includes(status) ? history.failure : undefined;
+  const failure = FILTER_FLAGS.isFailing.statuses.includes(status) ? history.failure : undefined;
   const reason = refusal === undefined
     ? failure && failingErrorsOf(history)
     : textOfRejection(refusal).slice(0, RUN_ERROR_LENGTH_MAX);
   const error = status === "held" ? held!.error : reason;
   const tags = Object.entries(history.tags ?? {}).map(([name, value]) => tagOf(name, value));
-  if (isPaused(history)) tags.push(FLAGS.isPaused.tag);
-  if (failure !== undefined) tags.push(FLAGS.isFailing.tag);
+  if (isPaused(history)) tags.push(FILTER_FLAGS.isPaused.tag);
+  if (failure !== undefined) tags.push(FILTER_FLAGS.isFailing.tag);
   return {
     status,
     version: JSON.stringify(version),
@@ -101,16 +101,16 @@ export function runRowOf(history: HistoryView, before: WorkflowStatus["kind"]): 
 }
 
 /** Parses a row's tags and flags. Ignores stale flags, which format 2 nodes leave when they change the status. */
-export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | keyof typeof FLAGS> {
+export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | keyof typeof FILTER_FLAGS> {
   const all: readonly string[] = JSON.parse(row.tags);
   const has = ({ tag, statuses }: FilterFlag): boolean => all.includes(tag) && statuses.includes(row.status);
   const tags = Object.fromEntries(all.filter((tag) => tag.startsWith("[")).map((tag) => JSON.parse(tag)));
-  return { tags, isPaused: has(FLAGS.isPaused), isFailing: has(FLAGS.isFailing) };
+  return { tags, isPaused: has(FILTER_FLAGS.isPaused), isFailing: has(FILTER_FLAGS.isFailing) };
 }
 
 export function errorsOf({ status, text }: FoundRun): Pick<ListedWorkflow, "error" | "otherErrors"> {
   if (text === "") return {};
   const all: string = JSON.parse(text);
-  const [error = "", ...others] = FLAGS.isFailing.statuses.includes(status) ? all.split(ERROR_SEPARATOR) : [all];
+  const [error = "", ...others] = FILTER_FLAGS.isFailing.statuses.includes(status) ? all.split(ERROR_SEPARATOR) : [all];
   return { error, ...optional("otherErrors", others.length === 0 ? undefined : others) };
 }

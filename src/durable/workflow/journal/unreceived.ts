@@ -7,18 +7,18 @@ import { deliveryFailed } from "../../host/delivery_retries.ts";
 import { entityIdOf } from "../../store/turn.ts";
 import { decode } from "../../value/storable.ts";
 import type { Entry } from "../history/commands.ts";
-import { envelopeOf, type Inbox, type InboxEnvelope, selects } from "../history/inbox.ts";
+import { envelopeOf, type Inbox, type InboxEnvelope, selectorMatches } from "../history/inbox.ts";
 import { hasNextRun, type HistoryView, phaseOf } from "../history/lifecycle.ts";
-import { withWaits } from "../history/open.ts";
+import { sliceContainingWaits } from "../history/open.ts";
 import type { JournalTurn } from "./turn.ts";
 
 /** Reports the unreceived messages of a workflow that has ended, or has expired without starting. */
 export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inbox): void {
   const isStarted = phaseOf(history) !== "unstarted";
-  const isFollowed = hasNextRun(history);
-  const left = inbox.map(envelopeOf).filter(({ outlasts }) => !outlasts || !isFollowed);
+  const isFollowedByRun = hasNextRun(history);
+  const discarded = inbox.map(envelopeOf).filter(({ outlasts }) => !outlasts || !isFollowedByRun);
   // Skip asks, because their senders get an error anyway.
-  const lost = [...consumedButUnprocessed(history), ...left].filter(({ ticket }) => ticket === undefined);
+  const lost = [...consumedButUnprocessed(history), ...discarded].filter(({ ticket }) => ticket === undefined);
   if (lost.length === 0) return;
   const source = isStarted ? "receive" : "tell";
   const error = new Error(
@@ -41,10 +41,12 @@ function consumedButUnprocessed({ entries, heard }: HistoryView): InboxEnvelope[
 }
 
 /** Warns if the latest message stays in the inbox because its `receive` lost a race, despite a `then` callback. */
-export function warnIfPassedOver({ ctx, host, history: { open, inbox } }: JournalTurn): void {
+export function warnIfReceiveLostRace({ ctx, host, history: { open, inbox } }: JournalTurn): void {
   if (inbox.length === 0) return;
   const { message } = envelopeOf(inbox.at(-1)!);
-  if (!withWaits(open).some((wait) => wait.isPaused && wait.hasCallback && selects(wait, message))) return;
+  if (!sliceContainingWaits(open).some((wait) => wait.isPaused && wait.hasCallback && selectorMatches(wait, message))) {
+    return;
+  }
   host.warn(ctx.key, {
     topic: `passed over ${message.type}`,
     text: `The message "${message.type}" stays in the inbox, because its receive() has lost a race, so the ` +

@@ -15,7 +15,7 @@ import { type Command as StoredCommand, COMMANDS } from "../history/commands.ts"
 const STRICT_HINT = "(await it, or host the kind with { strict: true })";
 
 /** Below this number of pending steps, each change in the number repeats the check for unawaited steps. */
-const FEW_STEPS = 10;
+const RECHECK_BELOW_PENDING_STEPS = 10;
 
 /** How many consecutive sleeps the check for unawaited steps skips. */
 const SLEEPS_AHEAD_MAX = 3;
@@ -64,9 +64,9 @@ export function lateStepWarning(name: string): Warning {
 export class LenientEnd<C extends Command> {
   readonly #host: LenientHost<C>;
   /** The waits whose outcome the code will not get, by name. */
-  readonly #dropped: Map<string, C> = new Map();
+  readonly #droppedWaits: Map<string, C> = new Map();
   /** How many steps were pending at the last check for unawaited steps. */
-  #probedSteps = 0;
+  #stepCountAtLastCheck = 0;
 
   constructor(host: LenientHost<C>) {
     this.#host = host;
@@ -74,12 +74,12 @@ export class LenientEnd<C extends Command> {
 
   /** The waits that were abandoned when the code ended. Only a cancel settles them. */
   get dropped(): C[] {
-    return [...this.#dropped.values()];
+    return [...this.#droppedWaits.values()];
   }
 
   /** Whether to issue a command that comes after a cancel or a return. Waits are dropped instead. */
   admits(command: C): boolean {
-    if (isWait(command)) this.#dropped.set(command.name, command);
+    if (isWait(command)) this.#droppedWaits.set(command.name, command);
     else if (this.#host.strict === undefined) this.#host.warn(lateStepWarning(command.name));
     return !isWait(command);
   }
@@ -88,30 +88,32 @@ export class LenientEnd<C extends Command> {
   leave(command: C): void {
     if (!isWait(command)) return;
     this.#host.pending.remove(command);
-    this.#dropped.set(command.name, command);
+    this.#droppedWaits.set(command.name, command);
   }
 
   /** Rejects a pending or dropped command because the workflow was cancelled. */
   cancel(command: C, error: Error): void {
     this.#host.abandon(command, error);
-    if (isWait(command)) this.#dropped.set(command.name, command);
+    if (isWait(command)) this.#droppedWaits.set(command.name, command);
   }
 
   /** Whether the named wait was dropped. */
   has(name: string): boolean {
-    return this.#dropped.has(name);
+    return this.#droppedWaits.has(name);
   }
 
   /** Whether the result may be returned while `count` steps are pending, because none of them can change it. */
   mayGiveResult(count: number): Promise<boolean> | boolean {
     if (this.#host.strict) return true;
-    if (this.#probedSteps > 0 && (count === this.#probedSteps || count >= FEW_STEPS)) return false;
-    this.#probedSteps = count;
+    if (
+      this.#stepCountAtLastCheck > 0 && (count === this.#stepCountAtLastCheck || count >= RECHECK_BELOW_PENDING_STEPS)
+    ) return false;
+    this.#stepCountAtLastCheck = count;
     return this.#findUnawaitedStep(0).then((name) => name === undefined);
   }
 
   /** Returns the reason to hold a workflow that ended with an unhandled error from `source`. */
-  faultOfUnhandled(source: string): string | undefined {
+  holdReasonForUnhandled(source: string): string | undefined {
     return this.#host.strict ? undefined : `its code does not await ${source} ${STRICT_HINT}`;
   }
 
@@ -138,7 +140,7 @@ export class LenientEnd<C extends Command> {
     const host = copy.#host;
     for (let left = sleeps; left > 0 && host.steps().length === 0; left--) {
       const sleepers = copy.#droppedSleeps();
-      for (const { name } of sleepers) copy.#dropped.delete(name);
+      for (const { name } of sleepers) copy.#droppedWaits.delete(name);
       await host.activate(() => sleepers.forEach(({ resolve }) => resolve(undefined)));
     }
     const steps = host.steps();

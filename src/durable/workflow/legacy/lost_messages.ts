@@ -9,7 +9,7 @@
 
 import type { AnyMessage } from "../../../message.ts";
 import type { Selector } from "../history/commands.ts";
-import { selects } from "../history/inbox.ts";
+import { selectorMatches } from "../history/inbox.ts";
 import { type CombinatorCall, type ParticipantWatcher, RaceParticipant, type Thenable } from "./race_participant.ts";
 
 /** The error text for a message that was consumed by the loser of a race. */
@@ -23,7 +23,7 @@ export interface LostMessagesHost {
 }
 
 /** A message that has done nothing but fulfil promises which had lost their races. */
-interface Suspect {
+interface PossiblyLostMessage {
   readonly message: AnyMessage;
   readonly losers: readonly RaceParticipant[];
 }
@@ -32,11 +32,11 @@ interface Suspect {
 export class LostMessages implements ParticipantWatcher {
   readonly #host: LostMessagesHost;
   /** The message just delivered, until the code replies or issues a command other than `receive`. */
-  #unused: AnyMessage | undefined;
+  #unusedMessage: AnyMessage | undefined;
   /** The promises that had already lost a race, and were fulfilled since the code last resumed. */
   #losers: RaceParticipant[] | undefined;
-  #suspects: Suspect[] | undefined;
-  #found: string[] | undefined;
+  #suspects: PossiblyLostMessage[] | undefined;
+  #lostMessageTypes: string[] | undefined;
 
   constructor(host: LostMessagesHost) {
     this.#host = host;
@@ -53,30 +53,32 @@ export class LostMessages implements ParticipantWatcher {
 
   /** Records the message that is about to be delivered to the code. */
   received(message: AnyMessage): void {
-    this.#unused = message;
+    this.#unusedMessage = message;
   }
 
   /** Marks the last message as used, because the code replied or issued a command other than `receive`. */
   used(): void {
-    this.#unused = undefined;
+    this.#unusedMessage = undefined;
   }
 
   /** Called when the code blocks. A message that only race losers got is lost if a pending `receive` matches it. */
   findLost(pending: { waitingSelectors(): readonly Selector[] }): void {
-    if (this.#losers && this.#unused) (this.#suspects ??= []).push({ message: this.#unused, losers: this.#losers });
-    this.#unused = this.#losers = undefined;
+    if (this.#losers && this.#unusedMessage) {
+      (this.#suspects ??= []).push({ message: this.#unusedMessage, losers: this.#losers });
+    }
+    this.#unusedMessage = this.#losers = undefined;
     if (!this.#suspects?.length) return;
     const waiting = pending.waitingSelectors();
     this.#suspects = this.#suspects.filter(({ message, losers }) => {
       if (losers.some(({ hasLost }) => !hasLost)) return false;
-      const isMissed = waiting.some((selector) => selects(selector, message));
-      if (isMissed) (this.#found ??= []).push(message.type);
+      const isMissed = waiting.some((selector) => selectorMatches(selector, message));
+      if (isMissed) (this.#lostMessageTypes ??= []).push(message.type);
       return !isMissed;
     });
   }
 
   /** The types of the messages that were found to be lost since the last call. */
   take(): string[] {
-    return this.#found?.splice(0) ?? [];
+    return this.#lostMessageTypes?.splice(0) ?? [];
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import type { HistoryView } from "../history/lifecycle.ts";
-import { RUNNING, type Summary } from "../history/summary.ts";
+import { RUNNING_SUMMARY, type Summary } from "../history/summary.ts";
 import type { Progress } from "../journal/requests.ts";
 
 /**
@@ -13,7 +13,7 @@ import type { Progress } from "../journal/requests.ts";
  */
 export class HistoryCursor {
   /** The latest summary from the journal. */
-  summary: Summary = RUNNING;
+  summary: Summary = RUNNING_SUMMARY;
   /** The round of the history that `position` refers to. */
   round: number;
   /** The number of history entries that the run has read or written. */
@@ -25,35 +25,35 @@ export class HistoryCursor {
   /** Holds the initial history from its replay until the journal confirms that it was committed. */
   unconfirmed: Progress | undefined;
   /** The number of history entries at the most recent `wake()`. */
-  #wokenAt = 0;
+  #lengthAtWake = 0;
   /** The initial history, which saves the first read. Its last change may still fail to commit. */
-  #initial: Progress | undefined;
+  #initialPage: Progress | undefined;
 
   /** `initial` is the whole history, if the caller has it. */
   constructor(initial: Progress | undefined) {
-    this.#initial = initial;
+    this.#initialPage = initial;
     this.round = initial?.round ?? 0;
   }
 
   /** Whether a wake-up has announced entries beyond the position. */
   get isBehind(): boolean {
-    return this.isWoken && this.#wokenAt > this.position;
+    return this.isWoken && this.#lengthAtWake > this.position;
   }
 
   /** Notes that the history has changed, which makes the initial history stale. */
   wake(history: Pick<HistoryView, "entries"> | undefined): void {
-    this.#initial = undefined;
+    this.#initialPage = undefined;
     this.isWoken = true;
     this.hasUnread = true;
-    if (history !== undefined) this.#wokenAt = history.entries.length;
+    if (history !== undefined) this.#lengthAtWake = history.entries.length;
   }
 
   /** Starts a read. Returns the initial history once, if it is still current, so that the journal need not be asked. */
   beginRead(): Progress | undefined {
     this.hasUnread = false;
     this.isWoken = false;
-    this.unconfirmed = this.#initial;
-    this.#initial = undefined;
+    this.unconfirmed = this.#initialPage;
+    this.#initialPage = undefined;
     return this.unconfirmed;
   }
 

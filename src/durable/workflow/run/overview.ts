@@ -106,8 +106,8 @@ export class Overview {
 
   /** Starts loading up to `count` of the oldest waiting workflows for later samples. Returns how many it requested. */
   loadWaiting(count: number): number {
-    const unknown = this.#sources.index.unfinished - this.#runs.size - this.#suspended.size;
-    const wanted = Math.min(count, unknown, WAITING_SHOWN_MAX - this.#suspended.size);
+    const unsampledCount = this.#sources.index.unfinished - this.#runs.size - this.#suspended.size;
+    const wanted = Math.min(count, unsampledCount, WAITING_SHOWN_MAX - this.#suspended.size);
     if (wanted <= 0 || this.#sources.clock.now() < this.#loadedAt + WAITING_LOAD_INTERVAL_MS) return 0;
     this.#loadedAt = this.#sources.clock.now();
     this.#loadWaiting(wanted).catch(ignore("The count stays right, and a later sample tries again"));
@@ -116,13 +116,13 @@ export class Overview {
 
   /** A sample of unfinished workflows. `urgency` is 0 for held, 1 for failing, 2 for running and 3 for waiting. */
   underWay(count: number): { readonly urgency: number; readonly view: () => WorkflowView }[] {
-    const working: [key: string, run: Run][][] = [[], [], [], []];
+    const runsByUrgency: [key: string, run: Run][][] = [[], [], [], []];
     for (const entry of this.#runs) {
-      const alike = working[this.#urgencyOf(...entry)]!;
-      if (alike.length < count) alike.push(entry);
+      const runsOfSameUrgency = runsByUrgency[this.#urgencyOf(...entry)]!;
+      if (runsOfSameUrgency.length < count) runsOfSameUrgency.push(entry);
     }
     return [
-      ...working.flatMap((runs, urgency) =>
+      ...runsByUrgency.flatMap((runs, urgency) =>
         runs.map(([key, run]) => ({ urgency, view: () => this.#viewOf(key, run.summary, run.held) }))
       ),
       ...[...this.#suspended.values()].reverse().map((view) => ({

@@ -39,11 +39,11 @@ export class ShardDrain {
   /** The jobs postponed until the drain ends. */
   readonly #postponed: Set<string> = new Set();
   /** The postponed jobs that still hold queue slots. */
-  readonly #withSlots: Set<string> = new Set();
+  readonly #postponedWithSlots: Set<string> = new Set();
   /** The jobs whose journals were asked to postpone them. A journal may decline, so each is asked only once. */
-  readonly #asked: Set<string> = new Set();
+  readonly #askedToPostpone: Set<string> = new Set();
   /** The number of consecutive checks that found the shard draining. */
-  #checks = 0;
+  #drainingCheckCount = 0;
   #timer: ClockTimer | undefined;
   #isMoving = false;
   #isClosed = false;
@@ -55,7 +55,7 @@ export class ShardDrain {
   }
 
   get isLong(): boolean {
-    return this.#checks >= SHARD_DRAIN.checks;
+    return this.#drainingCheckCount >= SHARD_DRAIN.checks;
   }
 
   /** Whether jobs release their queue slots. Without another node, the slots would just cycle through the backlog. */
@@ -78,7 +78,7 @@ export class ShardDrain {
 
   /** Replaces the run of a job that has begun no step, and postpones the job. Returns `false` if the run goes on. */
   postpone(key: string): boolean {
-    if (!addNew(this.#asked, key)) return false;
+    if (!addNew(this.#askedToPostpone, key)) return false;
     this.#actions.postpone(key);
     return true;
   }
@@ -87,7 +87,7 @@ export class ShardDrain {
   deferAdmission(key: string): boolean {
     if (!this.#isDraining && !this.isLong) return false;
     this.#postponed.add(key);
-    this.#withSlots.add(key);
+    this.#postponedWithSlots.add(key);
     this.#freeSlots();
     return true;
   }
@@ -105,17 +105,19 @@ export class ShardDrain {
     this.#timer = undefined;
     this.watch();
     const wasLong = this.isLong;
-    this.#checks = this.#isDraining || this.#host.attempts.holding !== undefined ? this.#checks + 1 : 0;
+    this.#drainingCheckCount = this.#isDraining || this.#host.attempts.holding !== undefined
+      ? this.#drainingCheckCount + 1
+      : 0;
     if (wasLong || this.isLong) this.#actions.wakeRuns();
     if (this.isLong && !wasLong) this.#actions.wakeParked();
-    if (this.#checks > 0) return this.#freeSlots();
+    if (this.#drainingCheckCount > 0) return this.#freeSlots();
     for (const key of this.#postponed) this.#actions.resume(key);
-    for (const keys of [this.#postponed, this.#withSlots, this.#asked]) keys.clear();
+    for (const keys of [this.#postponed, this.#postponedWithSlots, this.#askedToPostpone]) keys.clear();
   }
 
   #freeSlots(): void {
     if (!this.freesSlots) return;
-    for (const key of this.#withSlots) this.#actions.releaseSlots(key);
-    this.#withSlots.clear();
+    for (const key of this.#postponedWithSlots) this.#actions.releaseSlots(key);
+    this.#postponedWithSlots.clear();
   }
 }

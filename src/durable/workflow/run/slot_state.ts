@@ -43,16 +43,18 @@ export type SlotEvent =
 export const NO_SLOT: SlotState = { pass: "none", work: undefined };
 
 /** The transition function for a run's queue slot. */
-export function nextSlot(slot: SlotState, event: SlotEvent): SlotState {
+export function nextSlotState(slot: SlotState, event: SlotEvent): SlotState {
   switch (event.type) {
     case "gotPass":
-      return hasPass(slot) ? slot : { pass: "given", work: slot.work };
+      return holdsPreAdmissionToken(slot) ? slot : { pass: "given", work: slot.work };
     case "read":
-      if (event.onPassAs === undefined) return { pass: hasPass(slot) ? "given" : "none", work: event.work };
-      if (!hasPass(slot)) return { pass: "gone", work: event.work };
+      if (event.onPassAs === undefined) {
+        return { pass: holdsPreAdmissionToken(slot) ? "given" : "none", work: event.work };
+      }
+      if (!holdsPreAdmissionToken(slot)) return { pass: "gone", work: event.work };
       return { pass: "in use", work: "working", startedAt: event.onPassAs };
     case "runLeft":
-      return hasPass(slot) ? { pass: slot.pass === "given" ? "none" : "gone", work: slot.work } : slot;
+      return holdsPreAdmissionToken(slot) ? { pass: slot.pass === "given" ? "none" : "gone", work: slot.work } : slot;
     case "returnedPass":
       return slot.pass === "in use" ? { pass: "gone", work: "idle" } : slot;
     case "reported":
@@ -61,7 +63,7 @@ export function nextSlot(slot: SlotState, event: SlotEvent): SlotState {
 }
 
 /** Whether the run holds a pass: a queue slot that was granted in memory only. */
-export function hasPass({ pass }: SlotState): boolean {
+export function holdsPreAdmissionToken({ pass }: SlotState): boolean {
   return pass === "given" || pass === "in use";
 }
 
@@ -69,7 +71,7 @@ export function hasPass({ pass }: SlotState): boolean {
  * Returns the report to send to the queue, if any. `need` is `StepRunner.workNeed`, or `"kept back"` if a shard drain
  * blocks the steps. A job that loses its slot to a drain, or loses its in-memory slot, gets the next free one.
  */
-export function reportOf(
+export function workReportFor(
   { pass, work }: SlotState,
   need: ReportWork["need"] | "kept back" | undefined,
 ): Pick<ReportWork, "need" | "goesFirst"> | undefined {

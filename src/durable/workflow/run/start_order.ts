@@ -29,7 +29,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
   readonly #routes: OperationRoutes | undefined;
   readonly #chains: Map<string, StartChain> = new Map();
   /** The kinds that need no ordering, according to their last reply. Their options may exist only on another node. */
-  readonly #unordered: Set<string> = new Set();
+  readonly #unorderedKinds: Set<string> = new Set();
 
   /** `routes` reach the other shards, if the store is shared. */
   constructor(shard: Shard, routes: OperationRoutes | undefined) {
@@ -43,7 +43,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
     if (sender === undefined) return send();
     const kind = kindOf(target);
     if (this.#routes !== undefined) {
-      if (this.#unordered.has(kind)) return this.#sendAndNoteOrdering(kind, send);
+      if (this.#unorderedKinds.has(kind)) return this.#sendAndNoteOrdering(kind, send);
       return this.#sendInOrder(`${kind} ${sender}`, undefined, () => this.#sendAndNoteOrdering(kind, send), target);
     }
     if (workflowsIn(this.#shard).get(kind)?.hostedWorkflow.admission.startReply !== "in order") return send();
@@ -70,15 +70,15 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
       if (chain.last === promise) this.#chains.delete(id);
       resolve();
     };
-    if (target === undefined || chain.isBroken || this.#unordered.has(kindOf(target))) next();
+    if (target === undefined || chain.isBroken || this.#unorderedKinds.has(kindOf(target))) next();
     else this.#hasJoined(target, reply).then((hasJoined) => chain.isBroken = !hasJoined).then(next);
     return await reply;
   }
 
   async #sendAndNoteOrdering(kind: string, send: () => Promise<unknown>): Promise<unknown> {
     const reply = await send();
-    if (reply === true) this.#unordered.add(kind);
-    else if (reply === "in order") this.#unordered.delete(kind);
+    if (reply === true) this.#unorderedKinds.add(kind);
+    else if (reply === "in order") this.#unorderedKinds.delete(kind);
     return reply;
   }
 

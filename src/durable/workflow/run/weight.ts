@@ -15,13 +15,13 @@ import { bulkLength } from "../../host/memory_pressure.ts";
 const EXTRA_WEIGHT = { comma: 8, container: 24 } as const;
 
 /** The weight that takes half of the heap, in multiples of `bulkLength()`. */
-const HALF_HEAP_BULKS = 8;
+const HALF_HEAP_IN_BULK_LENGTHS = 8;
 
 const CHAR_CODES = { quote: 0x22, comma: 0x2c, bracket: 0x5b, backslash: 0x5c, brace: 0x7b } as const;
 
 /** The weight that takes half of this process's heap. */
 export function halfHeapWeight(): number {
-  return HALF_HEAP_BULKS * bulkLength();
+  return HALF_HEAP_IN_BULK_LENGTHS * bulkLength();
 }
 
 /** The weight of an encoded value. */

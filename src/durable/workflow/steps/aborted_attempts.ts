@@ -18,7 +18,7 @@ export class AbortedAttempts {
   readonly #task: Reporter;
   /** One timer for each aborted attempt, which limits the wait for it. */
   readonly #timers: Set<ClockTimer> = new Set();
-  #finish: (() => void) | undefined;
+  #onAllStopped: (() => void) | undefined;
 
   /** `timeoutMs` is the step's timeout. */
   constructor(clock: Clock, timeoutMs: number, task: Reporter) {
@@ -35,12 +35,12 @@ export class AbortedAttempts {
   add(ended: PromiseLike<unknown>): void {
     const release = (): void => {
       timer.cancel();
-      if (this.#timers.delete(timer) && !this.hasRunning) this.#finish?.();
+      if (this.#timers.delete(timer) && !this.hasRunning) this.#onAllStopped?.();
     };
     const expire = (): void => {
       const text = `An attempt is still running ${this.#timeoutMs} ms after it was aborted, and the workflow ` +
         "continues without it: make the step stop when its signal aborts";
-      if (this.#finish !== undefined) this.#task.report(new Error(text));
+      if (this.#onAllStopped !== undefined) this.#task.report(new Error(text));
       release();
     };
     const timer: ClockTimer = this.#clock.schedule(this.#timeoutMs, expire);
@@ -50,7 +50,7 @@ export class AbortedAttempts {
 
   /** Calls `finish` once every aborted attempt has stopped or exceeded its time limit. */
   whenStopped(finish: () => void): void {
-    this.#finish = finish;
+    this.#onAllStopped = finish;
   }
 
   stop(): void {

@@ -28,7 +28,7 @@ export function withHook(
   if (around === undefined) return run;
   // When a branch loses a race, its undos run as separate steps, which have `undoes` set.
   const { name, undoes } = work.command;
-  const about = { workflow: hostedWorkflow.name, key, step: undoes ?? name, isUndo: isUndo || undoes !== undefined };
+  const stepInfo = { workflow: hostedWorkflow.name, key, step: undoes ?? name, isUndo: isUndo || undoes !== undefined };
   return async (ctx) => {
     let running: Promise<unknown> | undefined;
     const begin = async (): Promise<unknown> => {
@@ -38,7 +38,7 @@ export function withHook(
       return await (isThenable(result) ? promiseOf(result) : result);
     };
     try {
-      await around(Object.assign(ctx, about), () => {
+      await around(Object.assign(ctx, stepInfo), () => {
         // Only a new attempt reuses the idempotency keys of its messages. A second `run()` would duplicate them.
         if (running !== undefined) {
           attempt.failWith(new HeldError(`steps.around has called run() twice for "${name}": throw to retry the step`));

@@ -29,7 +29,7 @@ export interface StepNeeds {
 }
 
 /** The default for a workflow in which nothing is cancelled. */
-export const NEEDS_ALL: StepNeeds = {
+export const ALL_STEPS_NEEDED: StepNeeds = {
   isCancelled: false,
   needsNone: false,
   unawaitedActions: undefined,
@@ -52,9 +52,9 @@ export function isAborted(needs: StepNeeds, step: Step): boolean {
 
 /** Whether a step is still retried: always, only if it has an undo, or never. */
 export function retriesOf(needs: StepNeeds, step: Step): Retries {
-  const own = actionOf(needs, step)?.retries;
-  if (own === undefined) return "all";
-  return own === "all" || needs.retries === "none" ? needs.retries : own;
+  const stepRetries = actionOf(needs, step)?.retries;
+  if (stepRetries === undefined) return "all";
+  return stepRetries === "all" || needs.retries === "none" ? needs.retries : stepRetries;
 }
 
 /** Returns the error that the workflow function receives for a step that was aborted or ran out of attempts. */

@@ -13,16 +13,16 @@ import { HeldError } from "../api/errors.ts";
  *
  * @throws {HeldError} For a query that only its `execute()` would run.
  */
-export async function awaitQueries(value: unknown, step: string, outer: readonly unknown[] = []): Promise<unknown> {
-  if (!isObject(value) || outer.includes(value)) return value;
+export async function awaitQueries(value: unknown, step: string, ancestors: readonly unknown[] = []): Promise<unknown> {
+  if (!isObject(value) || ancestors.includes(value)) return value;
   const { then, execute } = value as { readonly then?: unknown; readonly execute?: unknown };
-  if (typeof then === "function") return await awaitQueries(await value, step, outer);
+  if (typeof then === "function") return await awaitQueries(await value, step, ancestors);
   if (typeof execute === "function") {
     throw new HeldError(`a function of the transaction "${step}" has returned a query that has not run: execute() it`);
   }
   const parts = partsOf(value);
   if (!parts.some(isObject)) return value;
-  const path = [...outer, value];
+  const path = [...ancestors, value];
   const results = (await Promise.allSettled(parts.map((part) => awaitQueries(part, step, path)))).map((ended) => {
     if (ended.status === "rejected") throw ended.reason;
     return ended.value;

@@ -8,11 +8,11 @@
  */
 
 import type { Clock } from "../../../base/clock.ts";
-import { STICKY } from "../limits.ts";
+import { STICKY_JOB_LIMITS } from "../limits.ts";
 
 /** A job's affinity to this worker. Times are on the local clock. */
 interface StickyJob {
-  /** The remainder of the job's waiting budget (`STICKY.totalMs`) at the time `since`. */
+  /** The remainder of the job's waiting budget (`STICKY_JOB_LIMITS.totalMs`) at the time `since`. */
   leftMs: number;
   /** When the job started waiting. Cleared by its next attempt, because time spent in steps does not count. */
   since: number | undefined;
@@ -48,12 +48,12 @@ export class StickyJobs {
   noteWait(key: string, { ms, hasWorked }: { readonly ms: number | undefined; readonly hasWorked: boolean }): void {
     const known = this.#jobs.get(key);
     this.forget(key);
-    if ((known === undefined && !hasWorked) || (ms ?? 0) > STICKY.waitMs) return;
+    if ((known === undefined && !hasWorked) || (ms ?? 0) > STICKY_JOB_LIMITS.waitMs) return;
     const now = this.#clock.now();
-    const { leftMs = STICKY.totalMs, since = now, hasReturned = false } = known ?? {};
-    const expiresAt = ms === undefined ? now + STICKY.waitMs : Infinity;
+    const { leftMs = STICKY_JOB_LIMITS.totalMs, since = now, hasReturned = false } = known ?? {};
+    const expiresAt = ms === undefined ? now + STICKY_JOB_LIMITS.waitMs : Infinity;
     this.#jobs.set(key, { leftMs, since, expiresAt, hasReturned } satisfies Required<StickyJob>);
-    if (this.#jobs.size > STICKY.jobsMax) this.forget(this.#jobs.keys().next().value!);
+    if (this.#jobs.size > STICKY_JOB_LIMITS.jobsMax) this.forget(this.#jobs.keys().next().value!);
   }
 
   /** Records that a job's wait is over. The job may still have to wait for its queue or a permit. */

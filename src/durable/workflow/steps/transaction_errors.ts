@@ -11,7 +11,7 @@ import { Rejection } from "../../../errors/errors.ts";
 import { driverErrorOf, IN_FAILED_TRANSACTION } from "../../store/postgres/transaction.ts";
 import { HeldError } from "../api/errors.ts";
 import type { Step } from "../code/pending.ts";
-import { CONFLICT_RETRY, CONFLICTS_MS } from "../limits.ts";
+import { CONFLICT_RETRY, CONFLICT_RETRY_WINDOW_MS } from "../limits.ts";
 
 /** The SQLSTATEs of a serialization failure and of a deadlock, after which PostgreSQL asks for another try. */
 const CONFLICT_CODES: readonly unknown[] = ["40001", "40P01"];
@@ -32,7 +32,7 @@ export class ConflictPauses {
     this.#clock = clock;
     this.#seed = seed;
     // A step with one try may have an effect outside the database, which must not be repeated.
-    this.#deadline = tries > 1 ? clock.now() + Math.min(CONFLICTS_MS, timeout / 2) : -Infinity;
+    this.#deadline = tries > 1 ? clock.now() + Math.min(CONFLICT_RETRY_WINDOW_MS, timeout / 2) : -Infinity;
   }
 
   /** The pause in milliseconds before the transaction is repeated; undefined if `error` must fail the attempt. */
@@ -41,8 +41,8 @@ export class ConflictPauses {
     this.#count++;
     // Conflicting transactions must not retry at the same time. A hash provides the jitter, and keeps simulations
     // repeatable.
-    const share = hash(`${this.#count} ${this.#seed}`) / 2 ** 32;
-    const pauseMs = Math.ceil(share * backoffMs(this.#count, CONFLICT_RETRY));
+    const jitterFraction = hash(`${this.#count} ${this.#seed}`) / 2 ** 32;
+    const pauseMs = Math.ceil(jitterFraction * backoffMs(this.#count, CONFLICT_RETRY));
     return this.#clock.now() + pauseMs < this.#deadline ? pauseMs : undefined;
   }
 }

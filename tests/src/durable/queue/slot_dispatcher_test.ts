@@ -42,7 +42,7 @@ test("SlotDispatcher recalls pre-admitted jobs that wait too long, and those who
     await clock.advance(ms);
     dispatcher.ended();
     dispatcher.ended();
-    assertEquals(dispatcher.windowFor(2), window);
+    assertEquals(dispatcher.workingJobsMax(2), window);
   }
 });
 

@@ -12,7 +12,7 @@ import {
 } from "../../../../src/durable/mod.ts";
 import { ADMISSIONS_PER_TURN_MAX } from "../../../../src/durable/queue/limits.ts";
 import { QUEUE_KIND } from "../../../../src/durable/queue/messages.ts";
-import { PLACE_KEPT_MAX, STEPS_MAX } from "../../../../src/durable/workflow/limits.ts";
+import { QUEUE_POSITION_REUSES_MAX, STEPS_MAX } from "../../../../src/durable/workflow/limits.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { killEverywhere } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
@@ -165,7 +165,7 @@ test("jobs that poll in a loop do not starve a later job", async () => {
     while (key !== "late") await step("poll", () => delay(world.clock, 100)).then(() => sleep(1));
   }, async (_, clock, entities) => {
     await start(entities, "a", "b", "late");
-    await clock.advance(200 * (PLACE_KEPT_MAX + 2));
+    await clock.advance(200 * (QUEUE_POSITION_REUSES_MAX + 2));
     assertEquals((await at(entities, "late").status()).kind, "done");
   }, world);
 });

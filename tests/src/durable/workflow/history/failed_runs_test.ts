@@ -3,7 +3,7 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
 import { Entities, SqliteStore, workflow } from "../../../../../src/durable/mod.ts";
-import { FAILED_RUNS, HISTORY_KEPT_MS } from "../../../../../src/durable/workflow/limits.ts";
+import { FAILED_RUN_LIMITS, HISTORY_KEPT_MS } from "../../../../../src/durable/workflow/limits.ts";
 import type { ManualClock } from "../../../../../src/testing/mod.ts";
 import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
@@ -55,11 +55,11 @@ test("a run that was debounced, cancelled, terminated or repeated by rerun() is 
 
 test("the stored failed runs of a key are limited in number, size and age", () =>
   live(code, async (job, clock) => {
-    const inputs = Array.from({ length: FAILED_RUNS.most + 1 }, (_, n) => n);
+    const inputs = Array.from({ length: FAILED_RUN_LIMITS.most + 1 }, (_, n) => n);
     await run(job, clock, ...inputs, "good");
     assertEquals(await failedInputs(job), inputs.slice(1));
-    const half = "x".repeat(FAILED_RUNS.length / 2);
-    await run(job, clock, half, 1, half, "x".repeat(FAILED_RUNS.length - 2), "good");
+    const half = "x".repeat(FAILED_RUN_LIMITS.length / 2);
+    await run(job, clock, half, 1, half, "x".repeat(FAILED_RUN_LIMITS.length - 2), "good");
     assertEquals(await failedInputs(job), [1, half, undefined]);
     for (const _ of [1, 2]) await clock.advance(HISTORY_KEPT_MS / 2).then(() => run(job, clock, "good"));
     assertEquals(await failedInputs(job), undefined);

@@ -7,7 +7,7 @@ import { Entities, MemoryStore } from "../../../../../src/durable/mod.ts";
 import {
   CACHE_SLOT_ATTEMPTS_MAX,
   SPARE_CACHE_SLOTS,
-  WAITING_RUNS,
+  WAITING_RUN_LIMITS,
 } from "../../../../../src/durable/workflow/limits.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { longTest } from "../../../../support/long.ts";
@@ -45,7 +45,7 @@ const fail = () => Promise.reject(new Error("No answer"));
 
 longTest("beyond a threshold, waiting workflows leave memory, also after a restart, and all of them end", async () => {
   const [service, ran] = [Promise.withResolvers<void>(), new Set<string>()];
-  const count = WAITING_RUNS.most + SPARE_CACHE_SLOTS.most + 1_000;
+  const count = WAITING_RUN_LIMITS.most + SPARE_CACHE_SLOTS.most + 1_000;
   const store = new MemoryStore({ forgets: false });
   {
     await using first = await open((_, { step }) => step("s", hang), { isForced: false, store });

@@ -9,7 +9,7 @@ import {
   isOpen,
   type OpenCommand,
   removeOpen,
-  withWaits,
+  sliceContainingWaits,
 } from "../../../../../src/durable/workflow/history/open.ts";
 import { WAITS_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
@@ -83,7 +83,7 @@ test("the list of pending commands keeps waits in order, and behaves the same af
         else assert(removeOpen(one, gone.name) === gone && !isOpen(one, gone.name));
       }
       assertEquals(list, reloaded);
-      assertEquals(withWaits(list).filter(isWait), model.filter(isWait));
+      assertEquals(sliceContainingWaits(list).filter(isWait), model.filter(isWait));
       assert(list.length === model.length && model.every(({ name }) => isOpen(list, name)));
     }
   });

@@ -1,7 +1,7 @@
 // What a run knows of its slot and its pass, and what it tells its queue.
 
 import { assertEquals } from "@std/assert";
-import { nextSlot, reportOf } from "../../../../../src/durable/workflow/run/slot_state.ts";
+import { nextSlotState, workReportFor } from "../../../../../src/durable/workflow/run/slot_state.ts";
 import type { SlotEvent, SlotState } from "../../../../../src/durable/workflow/run/slot_state.ts";
 
 const rowsOf = (table: string) => table.trim().split("\n").map((row) => row.split("|").map((cell) => cell.trim()));
@@ -26,9 +26,9 @@ const STATES = `
   in use, working | in use, working | in use, working | given, ready | gone, working | gone, idle    | none, ready
   gone, idle      | given, idle     | gone, idle      | none, ready  | gone, idle    | gone, idle    | none, ready`;
 
-Deno.test("nextSlot() follows the transition table of a run's queue slot", { permissions: "none" }, () => {
+Deno.test("nextSlotState() follows the transition table of a run's queue slot", { permissions: "none" }, () => {
   for (const [from = "", ...expected] of rowsOf(STATES)) {
-    assertEquals(OCCURRENCES.map((on) => nextSlot(slotOf(from), on)), expected.map(slotOf), from);
+    assertEquals(OCCURRENCES.map((on) => nextSlotState(slotOf(from), on)), expected.map(slotOf), from);
   }
 });
 
@@ -41,9 +41,13 @@ const REPORTS = `
   in use, working | - | nothing | nothing! | -     | -
   gone, idle      | - | nothing | nothing  | step! | retry!`;
 
-Deno.test("reportOf() returns the right queue message for each slot state and need", { permissions: "none" }, () => {
-  for (const [from = "", ...expected] of rowsOf(REPORTS)) {
-    const reports = NEEDS.map((need) => reportOf(slotOf(from), need));
-    assertEquals(reports.map((one) => one ? one.need + (one.goesFirst ? "!" : "") : "-"), expected, from);
-  }
-});
+Deno.test(
+  "workReportFor() returns the right queue message for each slot state and need",
+  { permissions: "none" },
+  () => {
+    for (const [from = "", ...expected] of rowsOf(REPORTS)) {
+      const reports = NEEDS.map((need) => workReportFor(slotOf(from), need));
+      assertEquals(reports.map((one) => one ? one.need + (one.goesFirst ? "!" : "") : "-"), expected, from);
+    }
+  },
+);

@@ -5,13 +5,13 @@ import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { HistoryMatcher } from "../../../../../src/durable/workflow/code/matcher.ts";
 import { countBackoffs, earliestBackoff } from "../../../../../src/durable/workflow/history/backoffs.ts";
 import { History } from "../../../../../src/durable/workflow/history/history.ts";
-import { AWAKE_RETRIES_MAX } from "../../../../../src/durable/workflow/limits.ts";
+import { EXTRA_CONCURRENT_RETRIES_MAX } from "../../../../../src/durable/workflow/limits.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { test } from "../../../../support/pure.ts";
 import { forSeeds } from "../../../../support/seeded.ts";
 import { type Code, live } from "../jobs.ts";
 
-const SIZE = AWAKE_RETRIES_MAX + 300;
+const SIZE = EXTRA_CONCURRENT_RETRIES_MAX + 300;
 const newWorld = () => ({ store: new MemoryStore({ forgets: false }) });
 
 /** Steps that fail until `isUp` says otherwise. */
@@ -50,7 +50,7 @@ test("the retries of a wide fan-out wait for a slow store, and the first failure
     assert(tries === SIZE && commits < SIZE / 10, `${tries} tries in ${commits} commits`);
     stall = Promise.withResolvers();
     await clock.advance(1_000);
-    assertEquals(tries - SIZE, AWAKE_RETRIES_MAX + 100);
+    assertEquals(tries - SIZE, EXTRA_CONCURRENT_RETRIES_MAX + 100);
     stall.resolve();
     await clock.advance(2_000);
     assertEquals((await job.status()).done, SIZE);
@@ -69,7 +69,7 @@ test("retries that succeed wait for a slow store too, so that their outcomes do 
     const retries = tries - SIZE;
     stall.resolve();
     await clock.advance(1);
-    assertEquals([retries, (await job.status()).done], [AWAKE_RETRIES_MAX + 100, SIZE]);
+    assertEquals([retries, (await job.status()).done], [EXTRA_CONCURRENT_RETRIES_MAX + 100, SIZE]);
   }, { store });
 });
 

@@ -1,7 +1,7 @@
 // For how long a waiting job keeps its shard in place.
 
 import { assertEquals } from "@std/assert";
-import { STICKY } from "../../../../../src/durable/workflow/limits.ts";
+import { STICKY_JOB_LIMITS } from "../../../../../src/durable/workflow/limits.ts";
 import { StickyJobs } from "../../../../../src/durable/workflow/steps/sticky_jobs.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 
@@ -51,7 +51,7 @@ stickyTest("a wait without a deadline pins a job's shard for one minute", async 
 });
 
 stickyTest("StickyJobs tracks only the most recent waiting jobs, up to its limit", (jobs) => {
-  const keys = Array.from({ length: 20 * STICKY.jobsMax }, (_, n) => String(n));
+  const keys = Array.from({ length: 20 * STICKY_JOB_LIMITS.jobsMax }, (_, n) => String(n));
   for (const key of keys) jobs.noteWait(key, { ms: undefined, hasWorked: true });
-  assertEquals(keys.filter((key) => jobs.isOnFirstReturn(key)), keys.slice(-STICKY.jobsMax));
+  assertEquals(keys.filter((key) => jobs.isOnFirstReturn(key)), keys.slice(-STICKY_JOB_LIMITS.jobsMax));
 });
