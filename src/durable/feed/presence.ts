@@ -28,19 +28,19 @@ export class Presence {
   /** For each sink, whether it has been given the whole list. */
   readonly sinks: Map<PresenceSink, boolean> = new Map();
   readonly #clock: Clock;
-  readonly #own: Map<string, string> = new Map();
+  readonly #localEntries: Map<string, string> = new Map();
   /** This node's entries as last sent to the owner. If `#isSent` is false, they must all be sent again. */
-  readonly #sent: PresenceList = new PresenceList();
+  readonly #sentEntries: PresenceList = new PresenceList();
   #isSent = false;
   #hasChanged = false;
-  /** The copy of the owner's merged list. `#run` identifies the owner's session that it came from. */
-  readonly #all: PresenceList = new PresenceList();
-  #run = "";
+  /** The copy of the owner's merged list. `#ownerSessionId` identifies the owner's session that it came from. */
+  readonly #ownerList: PresenceList = new PresenceList();
+  #ownerSessionId = "";
   /** The list as it was last delivered to the subscribers. */
-  readonly #delivered: PresenceList = new PresenceList();
+  readonly #deliveredList: PresenceList = new PresenceList();
   /** Entries that are still shown after a change of owner, although the new owner has not listed them yet. */
-  readonly #retained: Map<string, string> = new Map();
-  #grace: ClockTimer | undefined;
+  readonly #retainedEntries: Map<string, string> = new Map();
+  #graceTimer: ClockTimer | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -48,24 +48,26 @@ export class Presence {
 
   /** The version of this node's copy of the owner's list. */
   get version(): number {
-    return this.#all.version;
+    return this.#ownerList.version;
   }
 
   /** Sets one of this node's presence entries, or removes it if `text` is undefined. */
   set(id: string, text: string | undefined): void {
-    if (text === undefined) this.#own.delete(id);
-    else this.#own.set(id, text);
+    if (text === undefined) this.#localEntries.delete(id);
+    else this.#localEntries.set(id, text);
     this.#hasChanged = true;
   }
 
   /** Builds the presence part of the next lease request. */
   interest(): FeedInterest["presence"] {
-    const own = this.#hasChanged ? this.#sent.setToUnion([{ entries: this.#own, count: this.#own.size }]) : undefined;
+    const own = this.#hasChanged
+      ? this.#sentEntries.setToUnion([{ entries: this.#localEntries, count: this.#localEntries.size }])
+      : undefined;
     const isSent = this.#isSent;
     this.#hasChanged = false;
     this.#isSent = true;
-    const change = isSent ? own ?? this.#sent.unchanged() : this.#sent.whole();
-    return { own: change, run: this.#run, version: this.#all.version };
+    const change = isSent ? own ?? this.#sentEntries.unchanged() : this.#sentEntries.whole();
+    return { own: change, run: this.#ownerSessionId, version: this.#ownerList.version };
   }
 
   /** Makes the next lease request carry all entries of this node. */
@@ -75,23 +77,23 @@ export class Presence {
 
   /** Applies a change of the owner's list. Returns `false` if earlier ones are missing. */
   apply(run: string, change: PresenceDelta): boolean {
-    if (run === this.#run && change.version <= this.#all.version) return true;
-    if ((run !== this.#run && change.base !== undefined) || !this.#all.apply(change)) return false;
-    if (run !== this.#run && this.#delivered.count > 0) this.#retainDuringGrace();
-    this.#run = run;
+    if (run === this.#ownerSessionId && change.version <= this.#ownerList.version) return true;
+    if ((run !== this.#ownerSessionId && change.base !== undefined) || !this.#ownerList.apply(change)) return false;
+    if (run !== this.#ownerSessionId && this.#deliveredList.count > 0) this.#retainDuringGrace();
+    this.#ownerSessionId = run;
     this.#deliverChanges();
     return true;
   }
 
   /** Returns the complete list, as the subscribers currently see it. */
   whole(): PresenceChange {
-    const { set, count } = this.#delivered.whole();
+    const { set, count } = this.#deliveredList.whole();
     return { isWhole: true, set, gone: [], count };
   }
 
   /** Sends the complete list to the subscribers that have not received it yet. */
   sendInitialList(): void {
-    if (this.#run === "") return;
+    if (this.#ownerSessionId === "") return;
     let whole: PresenceChange | undefined;
     for (const [sink, hasInitialList] of this.sinks) {
       if (hasInitialList) continue;
@@ -101,23 +103,28 @@ export class Presence {
   }
 
   close(): void {
-    this.#grace?.cancel();
+    this.#graceTimer?.cancel();
   }
 
   /** Keeps showing the old entries for a while, because a new owner learns them only as each node renews its lease. */
   #retainDuringGrace(): void {
-    for (const [id, text] of this.#delivered.entries) this.#retained.set(id, text);
-    this.#grace?.cancel();
-    this.#grace = this.#clock.schedule(PRESENCE_GRACE_MS, () => {
-      this.#retained.clear();
+    for (const [id, text] of this.#deliveredList.entries) this.#retainedEntries.set(id, text);
+    this.#graceTimer?.cancel();
+    this.#graceTimer = this.#clock.schedule(PRESENCE_GRACE_MS, () => {
+      this.#retainedEntries.clear();
       this.#deliverChanges();
     });
   }
 
   #deliverChanges(): void {
-    for (const id of this.#retained.keys()) if (this.#all.entries.has(id)) this.#retained.delete(id);
-    const lists: PresenceEntries[] = [this.#all, { entries: this.#retained, count: this.#retained.size }];
-    const changed = this.#delivered.setToUnion(lists);
+    for (const id of this.#retainedEntries.keys()) {
+      if (this.#ownerList.entries.has(id)) this.#retainedEntries.delete(id);
+    }
+    const lists: PresenceEntries[] = [this.#ownerList, {
+      entries: this.#retainedEntries,
+      count: this.#retainedEntries.size,
+    }];
+    const changed = this.#deliveredList.setToUnion(lists);
     if (changed !== undefined) {
       const change = { isWhole: false, set: changed.set, gone: changed.gone, count: changed.count };
       for (const [sink, hasInitialList] of this.sinks) if (hasInitialList) sink.presence(change);

@@ -61,19 +61,19 @@ export interface ReaderStart extends Pick<ReadEvents, "last" | "counted"> {
 export class EventReader {
   readonly #sink: EventSink;
   readonly #feed: ReaderFeed;
-  readonly #latest: Pick<ReadEvents, "last" | "counted">;
+  readonly #latestEventsOptions: Pick<ReadEvents, "last" | "counted">;
   readonly #onClose: () => void;
   /** Undefined until it is known where the reader begins. */
   #cursor: Cursor | undefined;
   /** The end of the event log when the reader subscribed. Cleared once the reader has started. */
   #startOffset: OffsetResult | "awaited" | undefined;
   /** The id of the owner's session in which the cursor was last verified. */
-  #run: string | undefined;
+  #verifiedSessionId: string | undefined;
   /** The page that was last read from the store. The cache may evict its rows. */
   #page: CachedSegment | undefined;
   #isReading = false;
   /** The migration version of the last batch; undefined if the sink must get a batch even without events. */
-  #version: number | undefined;
+  #deliveredVersion: number | undefined;
   #isClosed = false;
 
   constructor(
@@ -85,7 +85,7 @@ export class EventReader {
     this.#feed = feed;
     this.#sink = sink;
     this.#cursor = cursor;
-    this.#latest = latest;
+    this.#latestEventsOptions = latest;
     this.#startOffset = needsStartOffset ? "awaited" : undefined;
     this.#onClose = closed;
   }
@@ -97,7 +97,7 @@ export class EventReader {
 
   /** Delivers events until the sink is full, the reader has caught up, or a read from the store is needed. */
   advance(): void {
-    while (!this.#isClosed && !this.#isReading && this.#step());
+    while (!this.#isClosed && !this.#isReading && this.#deliverOrRead());
   }
 
   /** Closes the subscription without notifying the sink. */
@@ -116,16 +116,16 @@ export class EventReader {
   }
 
   /** Delivers one batch or starts a read. Returns whether more events may be available immediately. */
-  #step(): boolean {
+  #deliverOrRead(): boolean {
     const { tail, run } = this.#feed;
     if (tail === undefined || this.#startOffset === "awaited") return false;
     const room = this.#sink.room();
     if (room <= 0) return false;
-    if (this.#run !== run) this.#setPage(undefined);
+    if (this.#verifiedSessionId !== run) this.#setPage(undefined);
     const hasNoEvents = tail.end.seq === 0 && (typeof this.#startOffset !== "object" || this.#startOffset.seq === 0);
     if (hasNoEvents && (this.#cursor?.at ?? NO_EVENT) === NO_EVENT) this.#moveTo(tail.end);
     const cursor = this.#cursor;
-    const isTrusted = this.#run === run;
+    const isTrusted = this.#verifiedSessionId === run;
     // A cursor from another session is verified by its timestamp. Without one, only the owner can verify it.
     if (cursor === undefined || cursor.parts !== undefined || (cursor.at === NO_EVENT && !isTrusted)) {
       return this.#read();
@@ -141,8 +141,8 @@ export class EventReader {
     // The cursor can be ahead of the cache, if a read from the store overtook the owner's push.
     const isCaughtUp = segment === tail || (isTrusted && cursor.seq >= tail.end.seq);
     if (!isCaughtUp) return this.#read();
-    this.#run = run;
-    if (this.#version !== this.#feed.version) this.#deliver({ events: [], cursor: encodeCursor(cursor) });
+    this.#verifiedSessionId = run;
+    if (this.#deliveredVersion !== this.#feed.version) this.#deliver({ events: [], cursor: encodeCursor(cursor) });
     return false;
   }
 
@@ -151,21 +151,21 @@ export class EventReader {
     this.#isReading = true;
     this.#feed.read({
       after: cursor && { seq: cursor.seq, at: cursor.at },
-      isTrusted: this.#run === this.#feed.run,
+      isTrusted: this.#verifiedSessionId === this.#feed.run,
       isPartial: cursor?.parts !== undefined,
-      ...this.#latest,
+      ...this.#latestEventsOptions,
       mark: typeof this.#startOffset === "object" ? this.#startOffset : undefined,
     }).then((page) => {
       this.#isReading = false;
       if (this.#isClosed) return;
       if (page.kind === "failed") return this.end(errorOf(this.#feed.entityId, page));
-      if (page.kind === "page" && page.run === this.#feed.run) this.#open(page);
+      if (page.kind === "page" && page.run === this.#feed.run) this.#enterPage(page);
       this.advance();
     });
     return false;
   }
 
-  #open({ anchor, parts, segment, isReset, isTruncated = false }: Extract<CachedPage, { kind: "page" }>): void {
+  #enterPage({ anchor, parts, segment, isReset, isTruncated = false }: Extract<CachedPage, { kind: "page" }>): void {
     const partsRead = this.#cursor?.parts;
     // Without its start offset, the reader cannot tell whether it skips events that came after it had subscribed.
     const mayHaveMissed = this.#startOffset === "lost" && (this.#cursor === undefined || isReset) &&
@@ -173,7 +173,7 @@ export class EventReader {
     this.#moveTo(anchor);
     this.#setPage(segment);
     if (isReset || mayHaveMissed) {
-      this.#version = undefined;
+      this.#deliveredVersion = undefined;
       this.#sink.reset(isTruncated || mayHaveMissed);
     } else if (parts !== undefined) {
       this.#deliver({ events: eventsOf({ ...anchor, parts }).slice(partsRead), cursor: encodeCursor(anchor) });
@@ -189,13 +189,13 @@ export class EventReader {
   #moveTo(cursor: Cursor): void {
     this.#cursor = cursor;
     this.#startOffset = undefined;
-    this.#run = this.#feed.run;
+    this.#verifiedSessionId = this.#feed.run;
   }
 
   #deliver(batch: EventBatch): void {
     this.#startOffset = undefined;
-    this.#version = this.#feed.version;
-    this.#sink.events(batch, this.#version);
+    this.#deliveredVersion = this.#feed.version;
+    this.#sink.events(batch, this.#deliveredVersion);
   }
 }
 

@@ -15,11 +15,11 @@ export interface AttemptScope {
 }
 
 /** The async context of step attempts. It is created lazily, so programs without workflows do not pay for it. */
-let running: AsyncVariable<AttemptScope> | undefined;
+let currentAttempt: AsyncVariable<AttemptScope> | undefined;
 
 /** Calls `code` with `attempt` as its async context. */
 export function runInAttempt<R>(attempt: AttemptScope, code: () => R): R {
-  return (running ??= newAsyncVariable()).run(attempt, code);
+  return (currentAttempt ??= newAsyncVariable()).run(attempt, code);
 }
 
 /**
@@ -27,11 +27,11 @@ export function runInAttempt<R>(attempt: AttemptScope, code: () => R): R {
  * its permit while it awaits a workflow.
  */
 export function enclosingAttempt(): AttemptScope | undefined {
-  return running?.getStore();
+  return currentAttempt?.getStore();
 }
 
 /** Throws a call's error. Inside a step, the error is marked so that an unhandled rejection is not fatal. */
-export function failCall(error: unknown): never {
+export function throwCallError(error: unknown): never {
   enclosingAttempt()?.mayGoUnhandled(error);
   throw error;
 }

@@ -36,9 +36,9 @@ export async function* loadedKeys(
   clock: Clock,
 ): AsyncIterableIterator<string> {
   const isWanted = (key: string) => key.startsWith(prefix) && (after === undefined || compareText(key, after) > 0);
-  let sinceYield = 0;
+  let keysSinceYield = 0;
   const yieldNow = () => {
-    sinceYield = 0;
+    keysSinceYield = 0;
     return clock.yield();
   };
   while (limit >= 1) {
@@ -49,17 +49,17 @@ export async function* loadedKeys(
       const all = actors.ids();
       scanned += all.length;
       for (let from = 0; from < all.length; from += KEYS_AT_A_TIME) {
-        if (sinceYield >= KEYS_AT_A_TIME) await yieldNow();
+        if (keysSinceYield >= KEYS_AT_A_TIME) await yieldNow();
         const batch = all.slice(from, from + KEYS_AT_A_TIME);
-        sinceYield += batch.length;
+        keysSinceYield += batch.length;
         const ids = sortText(batch.filter((id) => isWanted(keyOf(id))));
         found += ids.length;
         if (ids.length > 0) runs.push({ actors, ids, next: 0 });
       }
     }
     for (let left = scanned / SCANS_PER_LISTING; left > 0 && runs.size > 0 && limit >= 1; left -= PAGE_ROWS) {
-      if (sinceYield >= KEYS_AT_A_TIME) await yieldNow();
-      sinceYield += PAGE_ROWS;
+      if (keysSinceYield >= KEYS_AT_A_TIME) await yieldNow();
+      keysSinceYield += PAGE_ROWS;
       const page = takePage(runs, Math.floor(limit));
       limit -= page.length;
       after = page.at(-1) ?? after;

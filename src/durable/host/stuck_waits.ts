@@ -8,11 +8,11 @@ import type { RouterContext } from "./entity_router.ts";
 /** How long a wait lasts before it counts as stuck. That is when an ask with the default timeout fails. */
 export const STUCK_MS = 5_000;
 
-/** Logs every `STUCK_MS` that the keys of a kind wait for what `awaited` returns, until the timer is cancelled. */
-export function logWhileStuck({ clock, system }: RouterContext, kind: string, awaited: () => string): ClockTimer {
+/** Logs every `STUCK_MS` that the keys of a kind wait for what `describeWait` returns, until the timer is cancelled. */
+export function logWhileStuck({ clock, system }: RouterContext, kind: string, describeWait: () => string): ClockTimer {
   let timer = scheduleInBackground(clock, STUCK_MS, log);
   function log(): void {
-    const message = `Keys of "${kind}" wait for ${awaited()}`;
+    const message = `Keys of "${kind}" wait for ${describeWait()}`;
     runtimeOf(system).reports.warn({ code: "shard-stuck", subject: kind, message }, message);
     timer = scheduleInBackground(clock, STUCK_MS, log);
   }

@@ -10,10 +10,10 @@ import { kindOf } from "../store/turn.ts";
 import { TIMERS_MAX } from "./limits.ts";
 
 /** How long throughput is measured once a timer has to wait, so that a burst of quick handlers causes no warning. */
-const WATCH_MS = 5_000;
+const THROUGHPUT_WINDOW_MS = 5_000;
 
 /** Handlers are slow if they hold their permits for longer than this many ms on average. */
-const SLOW_MS = 1_000;
+const SLOW_HANDLER_MS = 1_000;
 
 /** The minimum interval between two warnings. */
 const WARNING_GAP_MS = 600_000;
@@ -38,7 +38,7 @@ export class TimerPermits {
   /** The actors that hold a permit now. Workflows are left out, because a backlog delays their timers on purpose. */
   readonly #holders: Set<string> = new Set();
   readonly #clock: Clock;
-  #released = 0;
+  #releasedInWindow = 0;
   #throughputTimer: ClockTimer | undefined;
   #warnedAt = -Infinity;
 
@@ -66,20 +66,21 @@ export class TimerPermits {
 
   #release(entityId: string): void {
     this.#holders.delete(entityId);
-    this.#released++;
+    this.#releasedInWindow++;
     this.#permits.release();
     if (this.#permits.size > 0) return;
     this.#throughputTimer?.cancel();
     this.#throughputTimer = undefined;
   }
 
-  /** Warns if timers are still waiting after `WATCH_MS`, and few permits were released in that time. */
+  /** Warns if timers are still waiting after `THROUGHPUT_WINDOW_MS`, and few permits were released in that time. */
   #checkThroughput(): void {
     if (this.#throughputTimer !== undefined || this.#clock.now() - this.#warnedAt < WARNING_GAP_MS) return;
-    this.#released = 0;
-    this.#throughputTimer = this.#clock.schedule(WATCH_MS, () => {
+    this.#releasedInWindow = 0;
+    this.#throughputTimer = this.#clock.schedule(THROUGHPUT_WINDOW_MS, () => {
       this.#throughputTimer = undefined;
-      const isSlow = this.#released < TIMERS_MAX * WATCH_MS / SLOW_MS && this.#holders.size > TIMERS_MAX / 2;
+      const isSlow = this.#releasedInWindow < TIMERS_MAX * THROUGHPUT_WINDOW_MS / SLOW_HANDLER_MS &&
+        this.#holders.size > TIMERS_MAX / 2;
       if (isSlow && this.#permits.waiting > 0) this.#warn();
     });
   }

@@ -13,7 +13,7 @@ export class GuardedFill implements FillWatcher {
   readonly #guard: CrashGuard;
   #storedCount = 0;
   /** The latest backfill of a scan that is suspected of causing crashes. The next backfill waits for it. */
-  #previous: Promise<unknown> = Promise.resolve();
+  #previousFill: Promise<unknown> = Promise.resolve();
 
   constructor(indexes: KindIndexes, guard: CrashGuard) {
     this.#indexes = indexes;
@@ -23,8 +23,8 @@ export class GuardedFill implements FillWatcher {
   /** Backfills the entries of an actor. A suspect scan does that for one actor at a time. */
   fill(key: string): Promise<EntryErrors> {
     if (!this.#guard.isSuspect) return this.#fill(key);
-    const filled = this.#previous.then(() => this.#fill(key));
-    this.#previous = filled;
+    const filled = this.#previousFill.then(() => this.#fill(key));
+    this.#previousFill = filled;
     return filled;
   }
 

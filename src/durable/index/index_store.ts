@@ -9,32 +9,39 @@ import type { Shard } from "../host/shard.ts";
 import { decodeKey, encodePart, END, NEXT } from "../store/row_keys.ts";
 import { sizeIn, type Span } from "../store/rows.ts";
 import { entityIdOf, Turn } from "../store/turn.ts";
-import { INDEX_KIND, type IndexCollections, IndexWrites, presenceName, type Stamp, STAMPS } from "./layout.ts";
+import {
+  INDEX_KIND,
+  type IndexCollections,
+  IndexWrites,
+  presenceName,
+  type Stamp,
+  STAMPS_COLLECTION,
+} from "./layout.ts";
 
 /** Accesses the stored indexes of a shard. Valid from when the shard is claimed until it closes or an import runs. */
 export class IndexStore {
   readonly shard: Shard;
   readonly #entityId: string;
   readonly #firstEpoch: number;
-  readonly #imports: number;
+  readonly #importCountAtOpen: number;
   #stamps: Promise<ReadonlyMap<string, Stamp>> | undefined;
 
   constructor(shard: Shard, id: string) {
     this.shard = shard;
     this.#entityId = entityIdOf(INDEX_KIND, id);
     this.#firstEpoch = shard.gate.claim.epoch;
-    this.#imports = shard.gate.imports;
+    this.#importCountAtOpen = shard.gate.imports;
   }
 
   /** Whether an import has changed the store, which invalidates this object. */
   get isReplaced(): boolean {
-    return this.#imports !== this.shard.gate.imports;
+    return this.#importCountAtOpen !== this.shard.gate.imports;
   }
 
   /** Reads the index metadata (stamps) that earlier owners of the shard stored, by kind. The result is cached. */
   stamps(): Promise<ReadonlyMap<string, Stamp>> {
     const all = { low: "", high: END, isReverse: false, limit: PAGE_ROWS };
-    return this.#stamps ??= this.shard.store.rowsIn(this.#entityId, STAMPS, all, PAGE_LENGTH).then(
+    return this.#stamps ??= this.shard.store.rowsIn(this.#entityId, STAMPS_COLLECTION, all, PAGE_LENGTH).then(
       (rows) => new Map(rows.map(({ key, text }) => [decodeKey(key) as string, JSON.parse(text)])),
       (error) => {
         this.#stamps = undefined;
@@ -45,7 +52,7 @@ export class IndexStore {
 
   /** Whether stored indexes have missed no write: their stamp is from the previous epoch, with no import since. */
   isUpToDate({ epoch }: Stamp): boolean {
-    return this.#imports === 0 && epoch === this.#firstEpoch - 1;
+    return this.#importCountAtOpen === 0 && epoch === this.#firstEpoch - 1;
   }
 
   /** Reads an actor's entry in an index, if it has one. */

@@ -19,7 +19,7 @@ import type { RowWrites } from "../store/rows.ts";
 export const INDEX_KIND = "cinema.index";
 
 /** The name of the collection that holds the index metadata of each kind, a {@linkcode Stamp}. */
-export const STAMPS = "~";
+export const STAMPS_COLLECTION = "~";
 
 /** The stored metadata of one index in a shard. */
 export interface IndexMetadata {
@@ -67,7 +67,7 @@ export class IndexWrites {
 
   /** Sets the index metadata of a kind, or deletes it if `stamp` is undefined. */
   stamp(kind: string, stamp: Stamp | undefined): this {
-    this.#put(STAMPS, encodePart(kind), stamp && JSON.stringify(stamp));
+    this.#put(STAMPS_COLLECTION, encodePart(kind), stamp && JSON.stringify(stamp));
     return this;
   }
 

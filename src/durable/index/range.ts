@@ -59,9 +59,9 @@ export interface IndexRange {
 }
 
 /** The options that narrow a range. */
-export const BOUNDS = ["prefix", "after", "before"] as const;
+export const BOUND_NAMES = ["prefix", "after", "before"] as const;
 
-type Bound = typeof BOUNDS[number];
+type BoundName = typeof BOUND_NAMES[number];
 
 /** The entries of a range: from `low` up to but excluding `high`. */
 export class Bounds {
@@ -69,21 +69,23 @@ export class Bounds {
   readonly high: string;
   /** The prefix of this query's error messages. */
   readonly action: string;
-  readonly #index: string;
-  readonly #values: Map<Bound, readonly IndexValue[]> = new Map();
+  readonly #qualifiedIndexName: string;
+  readonly #values: Map<BoundName, readonly IndexValue[]> = new Map();
   /** The hash of the index from which each cursor comes. */
-  readonly #origins: Map<Bound, string> = new Map();
+  readonly #cursorIndexHashes: Map<BoundName, string> = new Map();
 
   /**
    * @throws {TypeError | RangeError} If a bound is invalid for every possible index.
    */
   constructor(kind: string, range: IndexRange) {
     this.action = `Cannot read the index ${shown(range.index)} of "${kind}"`;
-    this.#index = `${kind}/${range.index}`;
-    const texts = BOUNDS.map((name) => this.#read(name, range[name]));
+    this.#qualifiedIndexName = `${kind}/${range.index}`;
+    const texts = BOUND_NAMES.map((name) => this.#encodeBound(name, range[name]));
     const [prefix = "", after, before] = texts;
-    const outside = BOUNDS.find((_, at) => texts[at]?.startsWith(prefix) === false);
-    if (outside) throw new RangeError(`${this.action}: ${outside} must begin with the values of prefix`);
+    const boundOutsidePrefix = BOUND_NAMES.find((_, at) => texts[at]?.startsWith(prefix) === false);
+    if (boundOutsidePrefix) {
+      throw new RangeError(`${this.action}: ${boundOutsidePrefix} must begin with the values of prefix`);
+    }
     this.low = after === undefined ? prefix : after + NEXT;
     this.high = before ?? prefix + END;
   }
@@ -91,8 +93,10 @@ export class Bounds {
   /** Throws unless the bounds fit the index, as the owners of its shards describe it. */
   check(parts: readonly IndexPart[]): void {
     const { fields } = parts[0]!;
-    for (const [name, origin] of this.#origins) {
-      if (origin !== this.#originOf(fields)) throw this.#invalidBoundError(`${name} is a cursor of another index`);
+    for (const [name, indexHash] of this.#cursorIndexHashes) {
+      if (indexHash !== this.#indexHashOf(fields)) {
+        throw this.#invalidBoundError(`${name} is a cursor of another index`);
+      }
     }
     for (const [name, values] of this.#values) {
       if (values.length > fields.length) {
@@ -112,14 +116,14 @@ export class Bounds {
 
   /** The cursor of an entry. */
   cursorOf(entry: string, fields: readonly string[]): string {
-    return withChecksum(`${toBase64Url(entry)}.${this.#originOf(fields)}`);
+    return withChecksum(`${toBase64Url(entry)}.${this.#indexHashOf(fields)}`);
   }
 
-  #originOf(fields: readonly string[]): string {
-    return hash(`${this.#index}/${fields}`).toString(36);
+  #indexHashOf(fields: readonly string[]): string {
+    return hash(`${this.#qualifiedIndexName}/${fields}`).toString(36);
   }
 
-  #read(name: Bound, bound: unknown): string | undefined {
+  #encodeBound(name: BoundName, bound: unknown): string | undefined {
     const takesCursor = name !== "prefix";
     // `URLSearchParams.get` returns null for the missing cursor of a first page.
     if (bound === undefined || (bound === null && takesCursor)) return undefined;
@@ -136,15 +140,15 @@ export class Bounds {
     return encodeValues(bound);
   }
 
-  #readCursor(name: Bound, cursor: string): string {
-    const [text = "", origin = ""] = cursor.split(".", 2);
+  #readCursor(name: BoundName, cursor: string): string {
+    const [text = "", indexHash = ""] = cursor.split(".", 2);
     const entry = fromBase64Url(text);
-    if (!entry?.endsWith(NEXT) || withChecksum(`${text}.${origin}`) !== cursor) {
+    if (!entry?.endsWith(NEXT) || withChecksum(`${text}.${indexHash}`) !== cursor) {
       throw this.#invalidBoundError(
         `${name} must be an array of values or the cursor of a listed actor, but is ${shown(cursor)}`,
       );
     }
-    this.#origins.set(name, origin);
+    this.#cursorIndexHashes.set(name, indexHash);
     return entry;
   }
 

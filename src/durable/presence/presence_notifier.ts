@@ -51,14 +51,14 @@ export class PresenceNotifier {
   #handler: string;
   #hasExisted: boolean;
   /** The JSON that was last stored, or undefined if that is unknown. */
-  #saved: string | undefined;
+  #savedJson: string | undefined;
   /** The JSON that was last delivered to the actor, or undefined if that is unknown. */
-  #delivered: string | undefined;
+  #deliveredJson: string | undefined;
   readonly #rounds: RoundResults<true> = new RoundResults();
   /** The loop's three waits: for the next change or expiry, between notifications, and after a failure. */
-  #idle: Delay;
-  #pause: Delay | undefined;
-  #backoff: Delay | undefined;
+  #idleDelay: Delay;
+  #gapDelay: Delay | undefined;
+  #backoffDelay: Delay | undefined;
   /** Whether `whenNotified()` was called since the current loop iteration started. If so, the backoff is skipped. */
   #isAwaited = false;
   #isClosed = false;
@@ -68,7 +68,7 @@ export class PresenceNotifier {
     this.#handler = handler;
     this.#hasExisted = hasExisted;
     this.#tabs = new PresentTabs(tabs, host.clock.now());
-    this.#idle = this.#delayUntilNextExpiry();
+    this.#idleDelay = this.#delayUntilNextExpiry();
   }
 
   /** Applies a gateway's report of its tabs, and wakes the notification loop. */
@@ -76,39 +76,39 @@ export class PresenceNotifier {
     this.#handler = report.handler;
     this.#tabs.report(report, this.#host.clock.now());
     this.#rounds.changed();
-    this.#idle.end();
+    this.#idleDelay.end();
   }
 
   /** Resolves to whether the actor has received a presence list that reflects all reports so far. */
   whenNotified(): Promise<boolean> {
     this.#isAwaited = true;
-    this.#backoff?.end();
+    this.#backoffDelay?.end();
     return this.#rounds.latest;
   }
 
   /** Called for each committed turn of the actor. An actor that is deleted and recreated needs the list again. */
   stored({ isDeleted, state, events }: Turn): void {
     if (!isDeleted && state === undefined && events === undefined) return;
-    if (isDeleted) this.#delivered = undefined;
-    if (this.#delivered === undefined) this.#idle.end();
-    this.#noteExistence();
+    if (isDeleted) this.#deliveredJson = undefined;
+    if (this.#deliveredJson === undefined) this.#idleDelay.end();
+    this.#recordActorExists();
   }
 
   /** Keeps the actor informed, until no tab is left or the notifier is closed. It never rejects. */
   async run(): Promise<void> {
     const { clock } = this.#host;
     for (let failures = 0;;) {
-      if (failures === 0) await this.#idle.over;
+      if (failures === 0) await this.#idleDelay.over;
       if (this.#isClosed) return;
       this.#isAwaited = false;
       try {
         if (this.#tabs.nextExpiry <= clock.now()) await this.#host.confirm();
         if (this.#isClosed) return;
         this.#tabs.expire(clock.now());
-        this.#idle.end();
-        this.#idle = this.#delayUntilNextExpiry();
+        this.#idleDelay.end();
+        this.#idleDelay = this.#delayUntilNextExpiry();
         this.#rounds.begin();
-        await this.#update(this.#tabs.all.slice(0, PRESENCE_ENTRIES_MAX + 1));
+        await this.#saveAndNotify(this.#tabs.all.slice(0, PRESENCE_ENTRIES_MAX + 1));
         this.#rounds.end(true);
         if (this.#tabs.all.length === 0) return this.#host.emptied();
         failures = 0;
@@ -118,18 +118,20 @@ export class PresenceNotifier {
         if (!this.#isClosed) this.#host.failed(error);
       }
       if (this.#isClosed) return;
-      this.#pause = new Delay(clock, PRESENCE_GAP_MS);
-      if (failures > 0 && !this.#isAwaited) this.#backoff = new Delay(clock, backoffMs(failures, NOTIFICATION_RETRY));
-      await Promise.all([this.#pause.over, this.#backoff?.over]);
+      this.#gapDelay = new Delay(clock, PRESENCE_GAP_MS);
+      if (failures > 0 && !this.#isAwaited) {
+        this.#backoffDelay = new Delay(clock, backoffMs(failures, NOTIFICATION_RETRY));
+      }
+      await Promise.all([this.#gapDelay.over, this.#backoffDelay?.over]);
     }
   }
 
   /** Stops notifying. The shard's next owner continues from the stored record. */
   close(): void {
     this.#isClosed = true;
-    this.#idle.end();
-    this.#pause?.end();
-    this.#backoff?.end();
+    this.#idleDelay.end();
+    this.#gapDelay?.end();
+    this.#backoffDelay?.end();
     this.#rounds.close();
   }
 
@@ -139,7 +141,7 @@ export class PresenceNotifier {
   }
 
   /** Stores and delivers a list. The record is deleted only after the actor has been told that the list is empty. */
-  async #update(tabs: readonly Tab[]): Promise<void> {
+  async #saveAndNotify(tabs: readonly Tab[]): Promise<void> {
     if (tabs.length > 0) await this.#save({ handler: this.#handler, tabs, hasExisted: this.#hasExisted });
     await this.#notify(tabs);
     if (tabs.length > 0) return;
@@ -149,16 +151,16 @@ export class PresenceNotifier {
 
   async #save(record: PresenceRecord | undefined): Promise<void> {
     const text = record && JSON.stringify(record);
-    if (text !== undefined && text === this.#saved) return;
-    this.#saved = undefined;
+    if (text !== undefined && text === this.#savedJson) return;
+    this.#savedJson = undefined;
     await this.#host.save(text);
-    this.#saved = text;
+    this.#savedJson = text;
   }
 
   async #notify(tabs: readonly Tab[]): Promise<void> {
     const list = `[${tabs.map(({ text }) => text).join()}]`;
-    if (list === this.#delivered) return;
-    this.#delivered = list;
+    if (list === this.#deliveredJson) return;
+    this.#deliveredJson = list;
     const values: unknown[] = JSON.parse(list).slice(0, PRESENCE_ENTRIES_MAX);
     const notification = { type: this.#handler, values, isComplete: values.length === tabs.length };
     try {
@@ -166,7 +168,7 @@ export class PresenceNotifier {
     } catch (error) {
       const isHandlerRemoved = tabs.length === 0 && error instanceof UnhandledMessageError;
       if (isRejection(error) || isHandlerRemoved) return;
-      this.#delivered = undefined;
+      this.#deliveredJson = undefined;
       // Release the waiting calls: a broken presence handler or a held actor must not block their own replies.
       if (!isUndelivered(error)) this.#rounds.end(true);
       throw error;
@@ -175,14 +177,14 @@ export class PresenceNotifier {
 
   /** Whether to deliver a notification. Checked at dequeue time, since an earlier message may delete the actor. */
   #shouldDeliver(isStored: boolean): boolean {
-    if (isStored) this.#noteExistence();
+    if (isStored) this.#recordActorExists();
     const isDeleted = !isStored && this.#hasExisted;
-    if (isDeleted) this.#delivered = undefined;
+    if (isDeleted) this.#deliveredJson = undefined;
     return !isDeleted;
   }
 
-  #noteExistence(): void {
-    if (!this.#hasExisted) this.#idle.end();
+  #recordActorExists(): void {
+    if (!this.#hasExisted) this.#idleDelay.end();
     this.#hasExisted = true;
   }
 }

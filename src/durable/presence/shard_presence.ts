@@ -10,7 +10,7 @@ import type { Runtime } from "../../runtime/life/runtime.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { PresenceTracker } from "../host/features.ts";
-import { closedError } from "../host/loaded_actors.ts";
+import { mailboxClosedError } from "../host/loaded_actors.ts";
 import type { IndexStore } from "../index/index_store.ts";
 import { entityIdOf, keyOf, kindOf, type Turn } from "../store/turn.ts";
 import { NOTIFICATION_RETRY } from "./limits.ts";
@@ -26,8 +26,8 @@ export class ShardPresence implements PresenceTracker {
   /** For each kind, a promise that resolves when its stored presence records have been loaded. */
   readonly #restored: Map<string, Promise<void>> = new Map();
   /** For each kind whose load has failed, the timer that retries the load. */
-  readonly #retries: Map<string, ClockTimer> = new Map();
-  #shutdown: Disposable | undefined;
+  readonly #restoreRetryTimers: Map<string, ClockTimer> = new Map();
+  #shutdownListener: Disposable | undefined;
   #isClosed = false;
 
   constructor(store: IndexStore, runtime: Runtime) {
@@ -41,7 +41,10 @@ export class ShardPresence implements PresenceTracker {
     this.#restored.set(kind.name, restored);
     restored.catch(() => {
       if (this.#isClosed) return;
-      this.#retries.set(kind.name, this.#runtime.timers.schedule(NOTIFICATION_RETRY.minMs, () => this.host(kind)));
+      this.#restoreRetryTimers.set(
+        kind.name,
+        this.#runtime.timers.schedule(NOTIFICATION_RETRY.minMs, () => this.host(kind)),
+      );
       this.#closeWithSystem();
     });
   }
@@ -49,9 +52,9 @@ export class ShardPresence implements PresenceTracker {
   /** Applies a gateway's report of its tabs, and resolves to the id of the actor's notifier, if there is one. */
   async report(entityId: string, report: TabReport): Promise<string | undefined> {
     await this.#restored.get(kindOf(entityId));
-    if (this.#isClosed) throw closedError(entityId, "its shard is closing");
+    if (this.#isClosed) throw mailboxClosedError(entityId, "its shard is closing");
     if (!this.#notifiers.has(entityId) && report.tabs.length > 0) {
-      this.#open(entityId, { handler: report.handler, tabs: [], hasExisted: false });
+      this.#startNotifier(entityId, { handler: report.handler, tabs: [], hasExisted: false });
     }
     const notifier = this.#notifiers.get(entityId);
     notifier?.report(report);
@@ -70,8 +73,8 @@ export class ShardPresence implements PresenceTracker {
 
   close(): void {
     this.#isClosed = true;
-    this.#shutdown?.[Symbol.dispose]();
-    for (const retry of this.#retries.values()) retry.cancel();
+    this.#shutdownListener?.[Symbol.dispose]();
+    for (const retry of this.#restoreRetryTimers.values()) retry.cancel();
     for (const notifier of this.#notifiers.values()) notifier.close();
   }
 
@@ -79,15 +82,15 @@ export class ShardPresence implements PresenceTracker {
   #closeWithSystem(): void {
     if (this.#isClosed) return;
     const listener = { heard: ignore("Only the end matters"), closed: () => this.close() };
-    this.#shutdown ??= this.#runtime.events.listenForTroubles(listener);
+    this.#shutdownListener ??= this.#runtime.events.listenForTroubles(listener);
   }
 
   async #restore(kind: string): Promise<void> {
     const records = await this.#store.presenceOf(kind);
-    for (const [key, text] of records) this.#open(entityIdOf(kind, key), JSON.parse(text));
+    for (const [key, text] of records) this.#startNotifier(entityIdOf(kind, key), JSON.parse(text));
   }
 
-  #open(entityId: string, record: PresenceRecord): void {
+  #startNotifier(entityId: string, record: PresenceRecord): void {
     this.#closeWithSystem();
     if (this.#isClosed) return;
     const store = this.#store;

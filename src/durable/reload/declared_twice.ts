@@ -10,29 +10,29 @@ import type { Generation } from "./generation.ts";
 
 /** Warns when a program calls a kind through a different declaration than the one that it has hosted. */
 export class DuplicateDeclarationCheck {
-  readonly #own: Generation;
+  readonly #ownGeneration: Generation;
   /** The function of each hosted workflow whose declaration includes its code, by kind name. */
-  readonly #codes: Map<string, unknown> = new Map();
+  readonly #hostedCodeByKind: Map<string, unknown> = new Map();
 
   constructor(own: Generation) {
-    this.#own = own;
+    this.#ownGeneration = own;
   }
 
   hosted({ name, code }: Kind & { code?: unknown }): void {
-    if (code !== undefined) this.#codes.set(name, code);
+    if (code !== undefined) this.#hostedCodeByKind.set(name, code);
   }
 
   check(kind: Kind): void {
-    if (this.#own.isReplaced) return;
+    if (this.#ownGeneration.isReplaced) return;
     this.#warnOfOldCode(kind);
     this.#warnOfOtherCode(kind);
   }
 
   /** Detects entities that were kept across a hot reload, as on `globalThis`: their callers use newer declarations. */
   #warnOfOldCode(kind: Kind): void {
-    if (!isDeclaredAfter(kind, this.#own.hostedAfter.get(kind.name) ?? Infinity)) return;
-    this.#own.hostedAfter.delete(kind.name);
-    this.#codes.delete(kind.name);
+    if (!isDeclaredAfter(kind, this.#ownGeneration.hostedAfter.get(kind.name) ?? Infinity)) return;
+    this.#ownGeneration.hostedAfter.delete(kind.name);
+    this.#hostedCodeByKind.delete(kind.name);
     warn(
       "stale-code",
       kind.name,
@@ -44,8 +44,8 @@ export class DuplicateDeclarationCheck {
 
   /** Detects two workflows with the same name, as when a declaration was copied and not renamed. */
   #warnOfOtherCode({ name, code }: Kind & { code?: unknown }): void {
-    if (code === undefined || code === (this.#codes.get(name) ?? code)) return;
-    this.#codes.delete(name);
+    if (code === undefined || code === (this.#hostedCodeByKind.get(name) ?? code)) return;
+    this.#hostedCodeByKind.delete(name);
     warn(
       "duplicate-kind",
       name,

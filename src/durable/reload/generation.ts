@@ -33,11 +33,11 @@ export class Generation {
   isReplaced = false;
   /** For each hosted kind, the value of `declarationCount()` when it was hosted. Used to detect stale code. */
   readonly hostedAfter: Map<string, number> = new Map();
-  readonly #parts: AsyncDisposableStack;
-  #calls = 0;
+  readonly #ownedResources: AsyncDisposableStack;
+  #callsInFlight = 0;
   #idle: PromiseWithResolvers<void> | undefined;
   readonly #onCallEnded = (): void => {
-    if (--this.#calls > 0) return;
+    if (--this.#callsInFlight > 0) return;
     this.#idle?.resolve();
     this.#idle = undefined;
   };
@@ -47,7 +47,7 @@ export class Generation {
   private constructor(core: EntitiesCore, options: OpenOptions, parts: AsyncDisposableStack) {
     this.core = core;
     this.options = options;
-    this.#parts = parts;
+    this.#ownedResources = parts;
   }
 
   /** Opens the system, the store, the node and the core. On failure, closes whatever was already opened. */
@@ -102,14 +102,14 @@ export class Generation {
   /** Runs a call, and counts it as in flight for {@linkcode Generation.idle}. */
   track<R>(call: (generation: Generation) => Promise<R>): Promise<R> {
     const reply = call(this);
-    this.#calls++;
+    this.#callsInFlight++;
     reply.then(this.#onCallEnded, this.#onCallEnded);
     return reply;
   }
 
   /** Resolves when no call is in flight. */
   async idle(): Promise<void> {
-    if (this.#calls > 0) await (this.#idle ??= Promise.withResolvers()).promise;
+    if (this.#callsInFlight > 0) await (this.#idle ??= Promise.withResolvers()).promise;
   }
 
   /** Closes for a hot reload: drains steps, stops new calls with `holdCalls`, and waits for the calls in flight. */
@@ -123,6 +123,6 @@ export class Generation {
 
   /** Waits for running steps, and then closes the entities with their node, store and system. */
   close(timeoutMs: number): Promise<void> {
-    return this.#closing ??= this.core.close({ timeoutMs, parts: this.#parts });
+    return this.#closing ??= this.core.close({ timeoutMs, parts: this.#ownedResources });
   }
 }

@@ -22,7 +22,7 @@ export class GuestStore implements OpenStore {
   readonly isGuest = true;
   readonly #shared: SharedOpenStore;
   /** For each kind that this load has hosted, a bounded wait until the module's first load has hosted that kind too. */
-  readonly #kinds: Map<string, Promise<void>> = new Map();
+  readonly #hostingWaits: Map<string, Promise<void>> = new Map();
   readonly #timeouts: Set<Delay> = new Set();
   #isClosed = false;
 
@@ -49,8 +49,8 @@ export class GuestStore implements OpenStore {
   install<R>(placeholder: Generation, install: (into: Generation) => R): R {
     const result = install(placeholder);
     for (const kind of placeholder.hostedAfter.keys()) {
-      if (!this.#kinds.has(kind)) {
-        this.#kinds.set(
+      if (!this.#hostingWaits.has(kind)) {
+        this.#hostingWaits.set(
           kind,
           this.#waitUntilRunning(() => this.latest.core.hosted.has(kind), kind),
         );
@@ -68,7 +68,7 @@ export class GuestStore implements OpenStore {
       get status() {
         return (running() ?? placeholder).status;
       },
-      caughtUp: () => started.then(() => running()?.caughtUp() ?? Promise.reject(notRunning(name))),
+      caughtUp: () => started.then(() => running()?.caughtUp() ?? Promise.reject(notRunningError(name))),
       skip: (id) => running()?.skip(id) ?? false,
       async [Symbol.asyncDispose]() {
         await Promise.all([placeholder[Symbol.asyncDispose](), running()?.[Symbol.asyncDispose]()]);
@@ -79,18 +79,18 @@ export class GuestStore implements OpenStore {
   /** Closes only the placeholder. If the running entities are also closing, as on a signal, waits for them. */
   async close(placeholder: Generation): Promise<void> {
     this.#isClosed = true;
-    for (const limit of this.#timeouts) limit.end();
+    for (const hostingTimeout of this.#timeouts) hostingTimeout.end();
     await placeholder.close(0);
     await this.latest.closing;
   }
 
   #isKindMissing(kind: string): boolean {
-    return this.#kinds.has(kind) && !this.latest.core.hosted.has(kind);
+    return this.#hostingWaits.has(kind) && !this.latest.core.hosted.has(kind);
   }
 
   #waitFor(kind: string): Promise<void> {
-    const hosted = this.#kinds.get(kind)!.then(() =>
-      this.#isKindMissing(kind) ? Promise.reject(notRunning(kind)) : undefined
+    const hosted = this.#hostingWaits.get(kind)!.then(() =>
+      this.#isKindMissing(kind) ? Promise.reject(notRunningError(kind)) : undefined
     );
     hosted.catch(ignore("A call that waits gets the error"));
     return hosted;
@@ -99,17 +99,17 @@ export class GuestStore implements OpenStore {
   /** Waits until the module's first load runs a kind or a projection too, and warns if it does not in time. */
   async #waitUntilRunning(isRunning: () => boolean, name: string): Promise<void> {
     if (isRunning()) return;
-    const limit = new Delay(systemClock, RELOAD_HOSTING_MS);
-    this.#timeouts.add(limit);
-    const isOver = limit.over.then(() => true);
+    const hostingTimeout = new Delay(systemClock, RELOAD_HOSTING_MS);
+    this.#timeouts.add(hostingTimeout);
+    const isOver = hostingTimeout.over.then(() => true);
     while (!isRunning() && !await Promise.race([this.#shared.changed, isOver]));
-    limit.end();
-    this.#timeouts.delete(limit);
-    if (!isRunning() && !this.#isClosed) warn("kind-not-running", name, notRunning(name).message);
+    hostingTimeout.end();
+    this.#timeouts.delete(hostingTimeout);
+    if (!isRunning() && !this.#isClosed) warn("kind-not-running", name, notRunningError(name).message);
   }
 }
 
-function notRunning(name: string): CinemaError {
+function notRunningError(name: string): CinemaError {
   return new CinemaError(
     `Cannot run "${name}": in the production server of Next.js, only the first Entities.open() of a store runs code, ` +
       "and its module does not run this. Call every host() and project() in the module that calls Entities.open()",

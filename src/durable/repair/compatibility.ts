@@ -62,7 +62,7 @@ export function actorChecker(kind: HostedKind): CompatibilityChecker {
       }
     }
     for (const { name } of await store.collections(entityId)) {
-      const error = await unreadableRow(kind, entityId, name, store);
+      const error = await describeUnreadableRow(kind, entityId, name, store);
       if (error !== undefined) return error;
     }
     return undefined;
@@ -77,7 +77,7 @@ function runStartHooks(kind: HostedKind, state: object): void {
   if (hasHook(actor, "started")) callHook(actor, "started");
 }
 
-async function unreadableRow(
+async function describeUnreadableRow(
   kind: HostedKind,
   entityId: string,
   name: string,
@@ -112,14 +112,14 @@ async function unreadableRow(
 /** Replays a workflow as a resuming `Run` would, but stores nothing. Returns the error that would hold it, if any. */
 async function holdErrorOf(key: string, history: HistoryView, versions: Versions): Promise<HeldError | undefined> {
   const { entries, heard, arrivals = [] } = history;
-  let misplacedError: HeldError | undefined;
-  const misplaced = (error: HeldError) => void (misplacedError ??= error);
+  let illegalCallError: HeldError | undefined;
+  const recordIllegalCall = (error: HeldError) => void (illegalCallError ??= error);
   const stored = { beginning: history, entries, summary: summaryOf(history), hasCodeEnded: hasCodeEnded(history) };
   const replay = await replayHistory(versions, stored, {
     key,
     clock: systemClock,
     storeTime: unixMs,
-    onIllegalCall: misplaced,
+    onIllegalCall: recordIllegalCall,
   });
   for (const { command: { name }, undo } of replay.steps.values()) {
     if (undo === undefined && history.tries?.[taskKey(name, true)] !== undefined) return removedUndoError(name);
@@ -130,5 +130,5 @@ async function holdErrorOf(key: string, history: HistoryView, versions: Versions
   await replay.conclude(false);
   // In a workflow that is being cancelled, a failure counts only if the replay has reached the cancellation.
   if (phaseOf(history) === "cancelling") return replay.hasSeenCancel ? replay.failure : undefined;
-  return replay.failure ?? misplacedError;
+  return replay.failure ?? illegalCallError;
 }

@@ -6,7 +6,7 @@
 import type { TellId } from "../store/turn.ts";
 
 /** The read requests of an inspector. `after` is the `next` cursor of the previous page. */
-type Reads =
+type InspectorRead =
   | {
     readonly part: "state";
     readonly path: readonly string[];
@@ -24,11 +24,11 @@ type Reads =
   | { readonly part: "tells"; readonly target: string; readonly after: TellId | undefined };
 
 /** The read request for one part of an actor, such as `"state"` or `"timers"`. */
-export type RepairRead<P extends Reads["part"]> = Extract<Reads, { part: P }>;
+export type RepairRead<P extends InspectorRead["part"]> = Extract<InspectorRead, { part: P }>;
 
 /** An operation on a durable actor. */
 export type ActorOperation =
-  | ({ readonly name: "inspect" } & Reads)
+  | ({ readonly name: "inspect" } & InspectorRead)
   | { readonly name: "deliverNow" | "drop"; readonly target: string; readonly id: DeliveryId };
 
 /** One page of a list, possibly empty. `next` is the cursor for the next page, or undefined on the last. */
@@ -44,17 +44,17 @@ export type DeliveryId =
   | { readonly source: "tell"; readonly position: number; readonly n: number; readonly shard: string };
 
 /** Formats a delivery id as the string that users see. */
-export function textOfId(id: DeliveryId): string {
+export function formatDeliveryId(id: DeliveryId): string {
   if (id.source === "tell") return `tell:${id.position}.${id.n}:${id.shard}`;
   return `${id.source}:${id.source === "timer" ? id.dueAt : id.id}:${id.name}`;
 }
 
 /**
- * The inverse of {@linkcode textOfId}.
+ * The inverse of {@linkcode formatDeliveryId}.
  *
  * @throws {TypeError} If the text is no such id.
  */
-export function idFrom(text: string): DeliveryId {
+export function parseDeliveryId(text: string): DeliveryId {
   const [, source, number, name] = /^(timer|projection):(\d{1,16}):(.*)$/s.exec(text) ?? [];
   if (source === "timer") return { source, dueAt: Number(number), name: name! };
   if (source === "projection") return { source, id: Number(number), name: name! };

@@ -15,7 +15,7 @@ import { type OwnsRequest, readOwnsRequest } from "./protocol/owns_requests.ts";
 import type { PeerResponse } from "./protocol/peer_response.ts";
 import type { LoanMessage, PeerRequest } from "./protocol/peers.ts";
 import { logLostTell } from "./routing/lost_tells.ts";
-import { taskOf } from "./routing/shard_task.ts";
+import { messageTaskOf } from "./routing/shard_task.ts";
 import type { ShardedKind } from "./routing/sharded_kind.ts";
 
 export interface IncomingRequestsOptions extends Pick<BalancerOptions, "peers" | "stored" | "shards" | "kinds"> {
@@ -34,25 +34,25 @@ export class IncomingRequests {
   }
 
   async receive(request: PeerRequest, call: IncomingCall): Promise<PeerResponse> {
-    if (request.type === "owns") return await this.#receiveOwns(readOwnsRequest(request), call);
+    if (request.type === "owns") return await this.#handleOwnsRequest(readOwnsRequest(request), call);
     const { kinds, shards, reports } = this.#options;
     const kind = kinds.get("stream" in request ? kindOf(request.stream) : request.kind);
     if (kind === undefined) return { kind: "moved" };
     if (request.type === "released") {
       // Accept immediately, so that the next request need not wait for this claim and the store can batch the claims.
       call.accepted();
-      await this.#takeReleased(kind, request);
+      await this.#claimReleasedShard(kind, request);
       return { kind: "reply" };
     }
     const response = await kind.receiver.receive(shardOf(keyOf(request.stream), shards), request, call);
     // A cancelled request gets no response, so its sender cannot learn that its tell was sent back.
     if (response.kind === "moved" && request.type === "deliver" && request.isTell && call.signal.aborted) {
-      logLostTell(reports, taskOf(request.stream, request.message, "tell"), "aborted", call.signal.reason);
+      logLostTell(reports, messageTaskOf(request.stream, request.message, "tell"), "aborted", call.signal.reason);
     }
     return response;
   }
 
-  async #takeReleased(kind: ShardedKind, request: Extract<PeerRequest, { type: "released" }>): Promise<void> {
+  async #claimReleasedShard(kind: ShardedKind, request: Extract<PeerRequest, { type: "released" }>): Promise<void> {
     const { peers, balancer } = this.#options;
     const { index, version = kind.versionOf(index) } = request;
     kind.setVersions([{ index, version }]);
@@ -62,7 +62,7 @@ export class IncomingRequests {
     } else if (kind.assignedNodes[index] === peers.self) balancer.claimInBackground(request.kind, index);
   }
 
-  #receiveOwns(request: OwnsRequest, call: IncomingCall): PeerResponse | Promise<PeerResponse> {
+  #handleOwnsRequest(request: OwnsRequest, call: IncomingCall): PeerResponse | Promise<PeerResponse> {
     const { kinds, balancer, stored, running, projections } = this.#options;
     if ("kind" in request && !kinds.has(request.kind)) return { kind: "moved" };
     call.accepted();

@@ -15,7 +15,7 @@ import { PERIOD_POLL_MS } from "../limits.ts";
 import type { EndedKey, PageRequest, PeriodResponses, Successor } from "../protocol/period_requests.ts";
 
 /** The size at which a page is full, in characters of keys and states. It is small, as all shards may move at once. */
-const PAGE_LENGTH = 16_384;
+const KEY_PAGE_LENGTH = 16_384;
 
 /** How many times a large state is sent. A state above `frameBytesMax` would otherwise block its shard forever. */
 const LARGE_STATE_SENDS_MAX = 5;
@@ -36,27 +36,27 @@ export interface ClosedPeriodOptions {
 /** The keys and states that remain of an ownership period once it has begun to drain. */
 export class ClosedPeriod {
   readonly #options: ClosedPeriodOptions;
-  readonly #keys: readonly string[];
-  readonly #ended: string[];
+  readonly #entityIds: readonly string[];
+  readonly #endedIds: string[];
   readonly #drained: PromiseWithResolvers<void> = Promise.withResolvers();
   readonly #offerEnded: PromiseWithResolvers<void> = Promise.withResolvers();
-  #nextEnd: PromiseWithResolvers<void> | undefined;
-  #offer: StateOffer = "open";
+  #nextKeyEnd: PromiseWithResolvers<void> | undefined;
+  #stateOffer: StateOffer = "open";
   #successor: Successor | undefined;
-  /** How many entries of `#ended` the successor has acknowledged, and how often it was sent a large state since. */
-  #acknowledged = 0;
+  /** How many entries of `#endedIds` the successor has acknowledged, and how often it was sent a large state since. */
+  #acknowledgedCount = 0;
   #largeStateSends = 0;
 
   constructor(options: ClosedPeriodOptions) {
     const { locks, states } = options;
     this.#options = options;
-    this.#ended = states?.ids().filter((entityId) => locks.holderOf(entityId) === undefined) ?? [];
-    this.#keys = [...this.#ended, ...locks.ids()];
+    this.#endedIds = states?.ids().filter((entityId) => locks.holderOf(entityId) === undefined) ?? [];
+    this.#entityIds = [...this.#endedIds, ...locks.ids()];
     locks.onFree = (entityId) => {
-      this.#ended.push(entityId);
-      this.#notify();
+      this.#endedIds.push(entityId);
+      this.#notifyWaiters();
     };
-    this.#notify();
+    this.#notifyWaiters();
   }
 
   /** Resolves when no key has an actor any more, in this period or in an earlier one. */
@@ -70,11 +70,11 @@ export class ClosedPeriod {
 
   /** Whether a successor has yet to acknowledge the end of a key. */
   get awaitsAcknowledgement(): boolean {
-    return this.#successor !== undefined && this.#acknowledged < this.#keys.length;
+    return this.#successor !== undefined && this.#acknowledgedCount < this.#entityIds.length;
   }
 
   get offer(): StateOffer {
-    return this.#offer;
+    return this.#stateOffer;
   }
 
   get offerEnded(): Promise<void> {
@@ -83,18 +83,22 @@ export class ClosedPeriod {
 
   /** Stops offering the states of the actors to the next owner. Only the first result counts. */
   endOffer(result: Exclude<StateOffer, "open">): void {
-    if (this.#offer === "open") this.#offer = result;
+    if (this.#stateOffer === "open") this.#stateOffer = result;
     this.#offerEnded.resolve();
   }
 
   /** Responds to the request `"keys"`, which each later period sends first. */
   keys({ after, from }: PageRequest): PeriodResponses["keys"] {
-    if (this.#successor === undefined && this.#offer === "open") {
+    if (this.#successor === undefined && this.#stateOffer === "open") {
       // The states are outdated if the next period takes none, or if the keys may have run under a claim in between.
       if (from === undefined || from.previousEpoch !== this.#options.epoch) this.endOffer("outdated");
       else this.#successor = from;
     }
-    return { entityIds: pageOf(this.#keys, after), total: this.#keys.length, isHeir: this.#isSuccessor(from) };
+    return {
+      entityIds: pageOf(this.#entityIds, after),
+      total: this.#entityIds.length,
+      isHeir: this.#isSuccessor(from),
+    };
   }
 
   /** Responds to the request `"ends"`. A state stays here until it is acknowledged, because the reply may be lost. */
@@ -102,12 +106,12 @@ export class ClosedPeriod {
     const { clock, deadline } = this.#options.context;
     const states = this.#isSuccessor(from) ? this.#options.states : undefined;
     if (states !== undefined) this.#acknowledge(after, states);
-    if (after === this.#ended.length && after < this.#keys.length) {
-      await waitAtMost(clock, PERIOD_POLL_MS, (this.#nextEnd ??= Promise.withResolvers()).promise);
+    if (after === this.#endedIds.length && after < this.#entityIds.length) {
+      await waitAtMost(clock, PERIOD_POLL_MS, (this.#nextKeyEnd ??= Promise.withResolvers()).promise);
     }
-    const page = pageOf(this.#ended, after, states);
+    const page = pageOf(this.#endedIds, after, states);
     if (page.length > 0) deadline.progressed();
-    const isLarge = page.length === 1 && (states?.textOf(page[0]!)?.length ?? 0) > PAGE_LENGTH;
+    const isLarge = page.length === 1 && (states?.textOf(page[0]!)?.length ?? 0) > KEY_PAGE_LENGTH;
     if (isLarge && ++this.#largeStateSends > LARGE_STATE_SENDS_MAX) {
       states!.drop(page[0]!, "it did not arrive. It may be larger than frameBytesMax");
     }
@@ -119,15 +123,15 @@ export class ClosedPeriod {
   }
 
   #acknowledge(count: number, states: CarriedStates): void {
-    if (count > this.#acknowledged) this.#largeStateSends = 0;
-    while (this.#acknowledged < count) states.delete(this.#ended[this.#acknowledged++]!);
-    if (count === this.#keys.length) this.endOffer("done");
+    if (count > this.#acknowledgedCount) this.#largeStateSends = 0;
+    while (this.#acknowledgedCount < count) states.delete(this.#endedIds[this.#acknowledgedCount++]!);
+    if (count === this.#entityIds.length) this.endOffer("done");
   }
 
-  #notify(): void {
-    this.#nextEnd?.resolve();
-    this.#nextEnd = undefined;
-    if (this.#ended.length === this.#keys.length) this.#drained.resolve();
+  #notifyWaiters(): void {
+    this.#nextKeyEnd?.resolve();
+    this.#nextKeyEnd = undefined;
+    if (this.#endedIds.length === this.#entityIds.length) this.#drained.resolve();
   }
 }
 
@@ -138,7 +142,7 @@ function pageOf(entityIds: readonly string[], start: number, states?: CarriedSta
   for (let at = start; at < entityIds.length; at++) {
     const entityId = entityIds[at]!;
     length += entityId.length + (states?.textOf(entityId)?.length ?? 0);
-    if (length > PAGE_LENGTH && page.length > 0) break;
+    if (length > KEY_PAGE_LENGTH && page.length > 0) break;
     page.push(entityId);
   }
   return page;

@@ -64,28 +64,28 @@ export class OwnershipPeriod {
   /** The ids of the earlier periods whose keys this period is still waiting for. */
   readonly awaitedPeriods: Set<string> = new Set();
   readonly #options: OwnershipPeriodOptions;
-  /** `#states` and `#asSuccessor` are undefined without the option `handover`. */
+  /** `#states` and `#successorRef` are undefined without the option `handover`. */
   readonly #states: CarriedStates | undefined;
-  readonly #asSuccessor: Successor | undefined;
-  #closed: ClosedPeriod | undefined;
+  readonly #successorRef: Successor | undefined;
+  #closedPeriod: ClosedPeriod | undefined;
 
   constructor(options: OwnershipPeriodOptions) {
     const { context, peers, hosting, index, previousEpoch } = options;
     this.ref = { node: peers.self, id: newClaimId(), index };
     this.#options = options;
     this.#states = hosting.handover && new CarriedStates(hosting, context);
-    this.#asSuccessor = hosting.handover && { ...this.ref, previousEpoch };
+    this.#successorRef = hosting.handover && { ...this.ref, previousEpoch };
     this.actors = new ExclusiveActors(hosting, context, this.#states);
   }
 
   /** Defined once the period has begun to drain. */
   get closed(): ClosedPeriod | undefined {
-    return this.#closed;
+    return this.#closedPeriod;
   }
 
   /** Whether the period has opened alone, and no key has run in it yet. */
   get isUnused(): boolean {
-    return this.#options.isAlone && this.#closed === undefined && !this.actors.hasStartedAny;
+    return this.#options.isAlone && this.#closedPeriod === undefined && !this.actors.hasStartedAny;
   }
 
   /** Resolves when all keys of the `earlier` periods are locked, so that the shard may accept messages. */
@@ -93,7 +93,7 @@ export class OwnershipPeriod {
     for (const { id } of earlier) this.awaitedPeriods.add(id);
     // Wait for a time slice, because all shards of all kinds may open together and would block the event loop.
     await this.#options.context.eventLoop.slices.moves.wait(this.#options.hosting.name);
-    const keys = await Promise.all(earlier.map((period) => this.#keysOf(period)));
+    const keys = await Promise.all(earlier.map((period) => this.#fetchKeysOf(period)));
     earlier.forEach((period, at) =>
       this.#lockUntilEnded(period, keys[at]!).finally(() => this.awaitedPeriods.delete(period.id))
     );
@@ -103,7 +103,7 @@ export class OwnershipPeriod {
   async end(): Promise<void> {
     const { context, stored, hosting, epoch, onEnded } = this.#options;
     const closed = new ClosedPeriod({ context, locks: this.actors.locks, states: this.#states, epoch });
-    this.#closed = closed;
+    this.#closedPeriod = closed;
     // Skip the grace period if the lease is expiring, because other nodes may then start the next actors.
     const skipsGrace = hosting.hasStopTimeout || stored?.heartbeat.isLeaseExpiring;
     await this.actors.close(context, skipsGrace ? 0 : Math.min(DRAIN_GRACE_MS, context.deadline.leftMs ?? Infinity));
@@ -125,12 +125,13 @@ export class OwnershipPeriod {
   async releasable(): Promise<void> {
     const { peers, stored, hosting, members } = this.#options;
     if (stored === undefined || this.actors.locks.ids().length === 0) return;
-    const { drained } = this.#closed!;
+    const { drained } = this.#closedPeriod!;
     const poll = await Promise.race([drained, members.pollOwnership()]);
     const others = [...peers.hosts(hosting.name).keys()].filter((node) => node !== peers.self);
-    const isSafe = poll?.kind === "complete" && others.length > 0 && others.every((node) => poll.hosts.has(node)) &&
+    const mayReleaseEarly = poll?.kind === "complete" && others.length > 0 &&
+      others.every((node) => poll.hosts.has(node)) &&
       stored.heartbeat.liveNodes.isSubsetOf(new Set([peers.self, ...members.liveMembers]));
-    if (!isSafe) await drained;
+    if (!mayReleaseEarly) await drained;
   }
 
   /** Ends the actors without waiting for their handlers, and logs `why` their states are lost. */
@@ -139,11 +140,11 @@ export class OwnershipPeriod {
     this.actors.abandon();
   }
 
-  async #keysOf({ node, id }: PeriodRef): Promise<EarlierKeys> {
+  async #fetchKeysOf({ node, id }: PeriodRef): Promise<EarlierKeys> {
     const locked = new Set<string>();
     let isSuccessor = false;
     for (;;) {
-      const request = { about: "keys", id, after: locked.size, from: this.#asSuccessor } as const;
+      const request = { about: "keys", id, after: locked.size, from: this.#successorRef } as const;
       const page = await this.#options.members.askUntilReplied(node, request);
       if (page === undefined) return { locked, isHeir: isSuccessor };
       isSuccessor = page.isHeir;
@@ -158,11 +159,11 @@ export class OwnershipPeriod {
     const { locks } = this.actors;
     const holder = { node };
     const total = locked.size;
-    const askForEnds = () =>
-      members.askUntilReplied(node, { about: "ends", id, after: total - locked.size, from: this.#asSuccessor });
+    const askForEndedKeys = () =>
+      members.askUntilReplied(node, { about: "ends", id, after: total - locked.size, from: this.#successorRef });
     for (const entityId of locked) locks.request(entityId, holder);
     while (locked.size > 0) {
-      const page = await askForEnds();
+      const page = await askForEndedKeys();
       if (page === undefined) break;
       context.deadline.progressed();
       for (const { entityId, state } of page) {
@@ -178,7 +179,7 @@ export class OwnershipPeriod {
       locks.release(entityId, holder);
     }
     // This last request acknowledges the final page. A closing node waits for that acknowledgement.
-    if (total > 0 && locked.size === 0) await askForEnds();
+    if (total > 0 && locked.size === 0) await askForEndedKeys();
   }
 
   /** Waits until the successor has all states, or no node wants them. */
@@ -191,17 +192,17 @@ export class OwnershipPeriod {
     });
     let declinedOffers = 0;
     /** The next owner, if it has refused the states because the shard is open there already. */
-    let rival: string | undefined;
+    let decliningOwner: string | undefined;
     while (declinedOffers < DECLINED_OFFERS_MAX && closed.offer === "open" && !members.isClosed) {
       const node = nextOwner();
       // The poll is not awaited, so that a silent member does not prolong the offer.
-      if (node === undefined) this.#endOfferIfLastHost(closed);
+      if (node === undefined) this.#stopOfferingStatesIfLastHost(closed);
       const request = { about: "states", term: this.ref, hasHeir: closed.successor !== undefined } as const;
       // An acceptance does not count as progress of `close()`, because that node may never be able to open the shard.
       const isWanted = node !== undefined &&
         await Promise.race([closed.offerEnded, members.askUntilReplied(node, request)]);
       declinedOffers = isWanted ? 0 : declinedOffers + 1;
-      rival = isWanted === false ? node : undefined;
+      decliningOwner = isWanted === false ? node : undefined;
       await waitAtMost(context.clock, PERIOD_POLL_MS, closed.offerEnded);
     }
     logTimer.cancel();
@@ -209,14 +210,14 @@ export class OwnershipPeriod {
     if (closed.offer === "outdated") states.close("its shard has run without it, or on a host without handover");
     else if (closed.successor !== undefined) {
       states.close(`the node ${closed.successor.node} has not confirmed its receipt`);
-    } else if (rival !== undefined) {
+    } else if (decliningOwner !== undefined) {
       const causes = stored ? "a long pause or a partition" : "a long pause, a partition or a restart of the only seed";
-      states.close(`its shard has run without it on the node ${rival}, as after ${causes}`);
+      states.close(`its shard has run without it on the node ${decliningOwner}, as after ${causes}`);
     } else states.close("no node with the option handover has taken it, or its shard has run without it");
   }
 
   /** Asks the members whether all hosts are closing, because gossip may not have brought news of a new one yet. */
-  async #endOfferIfLastHost(closed: ClosedPeriod): Promise<void> {
+  async #stopOfferingStatesIfLastHost(closed: ClosedPeriod): Promise<void> {
     const poll = await this.#options.members.pollOwnership();
     const isLast = poll.kind === "complete" && !poll.hosts.values().some(({ isOffered }) => isOffered);
     if (isLast && closed.successor === undefined) closed.endOffer("done");

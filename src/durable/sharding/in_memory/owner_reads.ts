@@ -21,7 +21,7 @@ export class OwnerReads {
   readonly #store: SharedStore;
   readonly #kind: string;
   /** The last read, which may have ended, or may still wait for the one before it. */
-  #last: OwnerRead | undefined;
+  #latestRead: OwnerRead | undefined;
 
   constructor(store: SharedStore, kind: string) {
     this.#store = store;
@@ -30,11 +30,11 @@ export class OwnerReads {
 
   /** Returns a read with a higher number. An earlier read could miss a claim that the caller already knows of. */
   after(number: number): OwnerRead {
-    if (this.#last === undefined || this.#last.number <= number) {
-      const claimed = Promise.allSettled([this.#last?.claimed]).then(() => this.#read());
-      this.#last = { number: this.startedCount + 1, claimed };
+    if (this.#latestRead === undefined || this.#latestRead.number <= number) {
+      const claimed = Promise.allSettled([this.#latestRead?.claimed]).then(() => this.#read());
+      this.#latestRead = { number: this.startedCount + 1, claimed };
     }
-    return this.#last;
+    return this.#latestRead;
   }
 
   async #read(): Promise<ClaimedShards> {

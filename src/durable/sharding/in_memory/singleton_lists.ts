@@ -13,7 +13,7 @@ import type { Peers } from "../protocol/peers.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 
 /** How long the hosts must be unchanged before a warning, because their lists may differ during a deployment. */
-const SETTLED_MS = 60_000;
+const STABLE_HOSTS_MS = 60_000;
 
 /** Announces a digest of this node's list, and compares it with those of the other hosts until it has warned. */
 export function watchSingletonLists(
@@ -22,22 +22,22 @@ export function watchSingletonLists(
 ): ClockTimer {
   // The digest is advertised as the version of a pseudo-kind. No real kind has a slash in its name, so the names cannot
   // collide.
-  const offer = `${name}/always`;
+  const pseudoKind = `${name}/always`;
   const digest = hash([...new Set(always)].sort().join("\0"));
-  if (always.length > 0) peers.offer(offer, digest);
+  if (always.length > 0) peers.offer(pseudoKind, digest);
   const check = (): void => {
-    const digests = peers.hosts(offer);
+    const digests = peers.hosts(pseudoKind);
     // A host without a digest may run an older release. If its list is empty instead, that host warns.
     const differs = (node: string) => (digests.get(node) ?? digest) !== digest;
-    const other = kind.stableMs < SETTLED_MS ? undefined : kind.assignedNodes.find(differs);
-    if (other === undefined) {
-      timer = scheduleInBackground(clock, SETTLED_MS, check);
+    const differingNode = kind.stableMs < STABLE_HOSTS_MS ? undefined : kind.assignedNodes.find(differs);
+    if (differingNode === undefined) {
+      timer = scheduleInBackground(clock, STABLE_HOSTS_MS, check);
       return;
     }
-    const text = `The node ${other} hosts "${name}" with other keys in always. ` +
+    const text = `The node ${differingNode} hosts "${name}" with other keys in always. ` +
       "A singleton runs only if the node that owns its key lists it, so pass the same keys on every host";
     warn("singletons-differ", name, text);
   };
-  let timer = scheduleInBackground(clock, SETTLED_MS, check);
+  let timer = scheduleInBackground(clock, STABLE_HOSTS_MS, check);
   return { cancel: () => timer.cancel() };
 }

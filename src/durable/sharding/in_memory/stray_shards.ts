@@ -17,16 +17,16 @@ import type { OwnShards } from "../placement/own_shards.ts";
 import type { Peers } from "../protocol/peers.ts";
 
 /** How long a stray shard stays open after its last request, in case the sender's view proves right. */
-const UNUSED_MS = 5_000;
+const STRAY_IDLE_MS = 5_000;
 
 /** How long after its last request a stray shard may finish its work. A drain would abandon a long call. */
-const WORK_MS = 60_000;
+const STRAY_WORK_MAX_MS = 60_000;
 
 /**
  * How often a stray shard with work is checked. The interval is prime, so that the checks do not always coincide with
  * an actor's periodic work.
  */
-const CHECK_MS = 97;
+const BUSY_CHECK_INTERVAL_MS = 97;
 
 export interface StrayShardsOptions {
   /** The name of the kind. */
@@ -41,41 +41,41 @@ export interface StrayShardsOptions {
 /** Gives up the shards that are open here but assigned to another node, once no other node uses them. */
 export class StrayShards {
   readonly #options: StrayShardsOptions;
-  readonly #own: OwnShards;
+  readonly #ownShards: OwnShards;
   /** The latest check of each shard that has been a stray since the hosts last changed. */
-  readonly #timers: Map<number, ClockTimer> = new Map();
+  readonly #checkTimers: Map<number, ClockTimer> = new Map();
 
   constructor(options: StrayShardsOptions, own: OwnShards) {
     this.#options = options;
-    this.#own = own;
+    this.#ownShards = own;
   }
 
   /** Whether a shard is a stray, also during its drain. */
   has(index: number): boolean {
-    return this.#timers.has(index) && this.#own.has(index);
+    return this.#checkTimers.has(index) && this.#ownShards.has(index);
   }
 
   /** Notes that a stray shard has opened or got a request. */
   recordUse(index: number): void {
-    this.#checkAfter(UNUSED_MS, index, this.#options.clock.now() + WORK_MS);
+    this.#checkAfter(STRAY_IDLE_MS, index, this.#options.clock.now() + STRAY_WORK_MAX_MS);
   }
 
   /** Forgets all strays. After a change of the hosts, each is either assigned here, or moves like any other shard. */
   clear(): void {
-    for (const timer of this.#timers.values()) timer.cancel();
-    this.#timers.clear();
+    for (const timer of this.#checkTimers.values()) timer.cancel();
+    this.#checkTimers.clear();
   }
 
   #checkAfter(ms: number, index: number, endsAt: number): void {
-    this.#timers.get(index)?.cancel();
-    this.#timers.set(index, scheduleInBackground(this.#options.clock, ms, () => this.#check(index, endsAt)));
+    this.#checkTimers.get(index)?.cancel();
+    this.#checkTimers.set(index, scheduleInBackground(this.#options.clock, ms, () => this.#check(index, endsAt)));
   }
 
   #check(index: number, endsAt: number): void {
     const { name, clock, peers, reports, giveUp } = this.#options;
-    const actors = this.#own.get(index)?.actors;
+    const actors = this.#ownShards.get(index)?.actors;
     if (actors === undefined) return;
-    if (clock.now() < endsAt && actors.hasWorkToFinish) return this.#checkAfter(CHECK_MS, index, endsAt);
+    if (clock.now() < endsAt && actors.hasWorkToFinish) return this.#checkAfter(BUSY_CHECK_INTERVAL_MS, index, endsAt);
     for (const entityId of actors.ids()) {
       const message = `/${lineOf(entityId, LOGGED_CHARS_MAX)} stops on the node ${peers.self}, and loses its state. ` +
         "It was started there while the nodes disagreed on the owner of its key, so that key may have had two " +

@@ -12,7 +12,7 @@ import type { Lease } from "../../store/shared_store.ts";
 import { DUPLICATE_BEATS_MIN } from "../limits.ts";
 
 /** A period during which another process sends heartbeats under this node's id. */
-interface Overlap {
+interface DuplicatePeriod {
   beats: number;
   lastBeatAt: number;
   readonly over: PromiseWithResolvers<void>;
@@ -27,8 +27,8 @@ export class DuplicateNodeWatch {
   readonly #node: string;
   readonly #clock: Clock;
   readonly #emit: (event: DurableEvent) => void;
-  #previous: Lease | undefined;
-  #overlap: Overlap | undefined;
+  #previousLease: Lease | undefined;
+  #duplicatePeriod: DuplicatePeriod | undefined;
   #quarantine: Semaphore | undefined;
   #endedCount = 0;
 
@@ -58,31 +58,33 @@ export class DuplicateNodeWatch {
 
   /** Processes a heartbeat's reply. Pass undefined if there was none, since the heartbeat may still be stored. */
   recordHeartbeat(lease: Lease | undefined): void {
-    const previous = this.#previous;
-    this.#previous = lease;
+    const previous = this.#previousLease;
+    this.#previousLease = lease;
     if (lease === undefined || previous?.timeline !== lease.timeline) return;
-    if (lease.beatBefore !== undefined && lease.beatBefore !== previous.beat) this.#sawForeignBeat();
-    else if (this.#clock.now() - (this.#overlap?.lastBeatAt ?? Infinity) >= LEASE_MS) this.#endOverlap();
+    if (lease.beatBefore !== undefined && lease.beatBefore !== previous.beat) this.#recordForeignHeartbeat();
+    else if (this.#clock.now() - (this.#duplicatePeriod?.lastBeatAt ?? Infinity) >= LEASE_MS) {
+      this.#endDuplicatePeriod();
+    }
   }
 
-  #sawForeignBeat(): void {
-    if (this.#overlap === undefined) {
-      this.#overlap = { beats: 0, lastBeatAt: 0, over: Promise.withResolvers() };
+  #recordForeignHeartbeat(): void {
+    if (this.#duplicatePeriod === undefined) {
+      this.#duplicatePeriod = { beats: 0, lastBeatAt: 0, over: Promise.withResolvers() };
       this.#occupyQuarantine();
     }
-    this.#overlap.lastBeatAt = this.#clock.now();
-    if (++this.#overlap.beats !== DUPLICATE_BEATS_MIN) return;
+    this.#duplicatePeriod.lastBeatAt = this.#clock.now();
+    if (++this.#duplicatePeriod.beats !== DUPLICATE_BEATS_MIN) return;
     this.#emit({ kind: "strangers", nodes: [this.#node], hasSameId: true });
   }
 
   #occupyQuarantine(): void {
-    const overlap = this.#overlap;
-    if (overlap !== undefined) this.#quarantine?.run(() => overlap.over.promise);
+    const duplicatePeriod = this.#duplicatePeriod;
+    if (duplicatePeriod !== undefined) this.#quarantine?.run(() => duplicatePeriod.over.promise);
   }
 
-  #endOverlap(): void {
-    this.#overlap?.over.resolve();
-    this.#overlap = undefined;
+  #endDuplicatePeriod(): void {
+    this.#duplicatePeriod?.over.resolve();
+    this.#duplicatePeriod = undefined;
     this.#endedCount++;
   }
 }

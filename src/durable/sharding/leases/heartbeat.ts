@@ -16,7 +16,7 @@ import type { Claim } from "../../store/store.ts";
 import { warnIfSetBack } from "../../store/store_time.ts";
 import { DuplicateNodeWatch } from "./duplicate_node_watch.ts";
 import { Housekeeper } from "./housekeeper.ts";
-import { AFTER_RESTART_MS } from "../limits.ts";
+import { DATABASE_RESTART_WINDOW_MS } from "../limits.ts";
 import type { Peers } from "../protocol/peers.ts";
 import { type MemberUids, UnlistedMembers } from "./unlisted_members.ts";
 
@@ -30,29 +30,29 @@ export class Heartbeat {
   readonly #clock: Clock;
   readonly #emit: (event: DurableEvent) => void;
   readonly #housekeeper: Housekeeper;
-  readonly #unlisted: UnlistedMembers;
+  readonly #unlistedMembers: UnlistedMembers;
   #liveNodes: ReadonlySet<string> = new Set();
   /** For each node without a lease, the time at which `silentMs` first noticed that. */
   readonly #silentSince: Map<string, number> = new Map();
   #renewedAt = -Infinity;
   #recoveredAt = -Infinity;
   /** Counts how often the lease was renewed after it had run out. */
-  #lapses = 0;
+  #leaseLapseCount = 0;
   #timeline = "";
   #restartedAt = -Infinity;
   readonly #pastTimelines: Set<string | undefined> = new Set();
   #pendingBeat: Promise<void> | undefined;
-  #reportingLoss: Promise<void> | undefined;
+  #pendingLossReport: Promise<void> | undefined;
   /** Set from a failed call to the store until the next heartbeat succeeds. */
   #outage: { readonly error: unknown } | undefined;
   readonly #outageListeners: Set<() => void> = new Set();
   /** The shard releases that the store has not confirmed yet, by shard id. */
-  readonly #unreleased: Map<string, { readonly shard: SharedShard; readonly claim: Claim }> = new Map();
+  readonly #unconfirmedReleases: Map<string, { readonly shard: SharedShard; readonly claim: Claim }> = new Map();
   /** The offset from the local clock to the store's time. */
   #storeClockOffset = 0;
-  #latestTime = -Infinity;
+  #latestReturnedTime = -Infinity;
   /** The store's time at the last heartbeat. */
-  #leaseTime = -Infinity;
+  #storeTimeAtLastBeat = -Infinity;
 
   constructor(
     store: SharedStore,
@@ -67,7 +67,7 @@ export class Heartbeat {
     this.#emit = emit;
     this.duplicates = new DuplicateNodeWatch(node, clock, emit);
     this.#housekeeper = new Housekeeper(store, node, emit);
-    this.#unlisted = new UnlistedMembers(peers);
+    this.#unlistedMembers = new UnlistedMembers(peers);
   }
 
   /** The nodes that had a lease at the last heartbeat. */
@@ -77,7 +77,7 @@ export class Heartbeat {
 
   /** Whether another node may have a lease. During a store outage, that includes members that joined meanwhile. */
   mayHaveLease(node: string): boolean {
-    return this.#liveNodes.has(node) || (this.isLeaseExpired && !this.#unlisted.has(node));
+    return this.#liveNodes.has(node) || (this.isLeaseExpired && !this.#unlistedMembers.has(node));
   }
 
   /** Returns how long another node has had no lease, counted from the first call that noticed it. */
@@ -91,11 +91,11 @@ export class Heartbeat {
   /** Releases a shard. If the store does not respond, the release is retried after the next successful heartbeat. */
   async release(shard: SharedShard, claim: Claim): Promise<void> {
     const release = { shard, claim };
-    this.#unreleased.set(shard.id, release);
+    this.#unconfirmedReleases.set(shard.id, release);
     if (this.#outage !== undefined) return;
     try {
       await shard.release(claim);
-      if (this.#unreleased.get(shard.id) === release) this.#unreleased.delete(shard.id);
+      if (this.#unconfirmedReleases.get(shard.id) === release) this.#unconfirmedReleases.delete(shard.id);
     } catch (error) {
       this.#recordFailure(error);
     }
@@ -140,7 +140,7 @@ export class Heartbeat {
   async checkLease(): Promise<void> {
     // A heartbeat in flight may be too old to renew the lease, so wait for it and then send another if needed.
     if (this.isLeaseExpired) await this.#pendingBeat;
-    if (this.isLeaseExpired) await this.#beatOnce();
+    if (this.isLeaseExpired) await this.#startOrJoinBeat();
     if (!this.isLeaseExpired) return;
     const text = `Cannot use ${this.#store.name}: it did not renew the lease of this node within ${LEASE_MS} ms`;
     throw this.#outage?.error ?? new StoreError("unreachable", text);
@@ -148,8 +148,8 @@ export class Heartbeat {
 
   /** Returns a function that tells whether this node has held its lease continuously since this call. */
   watchLease(): () => boolean {
-    const lapses = this.#lapses;
-    return () => this.#lapses === lapses && !this.isLeaseExpired;
+    const lapses = this.#leaseLapseCount;
+    return () => this.#leaseLapseCount === lapses && !this.isLeaseExpired;
   }
 
   /** Whether a claim predates a restart or failover of the database, and is therefore invalid. */
@@ -157,9 +157,9 @@ export class Heartbeat {
     return this.#pastTimelines.has(timeline);
   }
 
-  /** Whether a new claim was made within `AFTER_RESTART_MS` of a restart or failover of the database. */
+  /** Whether a new claim was made within `DATABASE_RESTART_WINDOW_MS` of a restart or failover of the database. */
   followsRestart({ timeline = this.#timeline }: Claim): boolean {
-    return timeline !== this.#timeline || this.#clock.now() - this.#restartedAt < AFTER_RESTART_MS;
+    return timeline !== this.#timeline || this.#clock.now() - this.#restartedAt < DATABASE_RESTART_WINDOW_MS;
   }
 
   /** Identifies the run of the database server as of the last heartbeat. It changes with a restart or failover. */
@@ -169,52 +169,52 @@ export class Heartbeat {
 
   /** Returns the store's time in Unix milliseconds. The result never decreases. */
   now(): number {
-    return this.#latestTime = Math.max(this.#latestTime, this.#storeClockOffset + this.#clock.now());
+    return this.#latestReturnedTime = Math.max(this.#latestReturnedTime, this.#storeClockOffset + this.#clock.now());
   }
 
   /** Sends the first heartbeat. Rejects if the store cannot be used. */
   async begin(): Promise<void> {
     const askedAt = this.#clock.now();
-    const members = this.#unlisted.members();
+    const members = this.#unlistedMembers.members();
     this.#recordRenewal(await this.#store.renewLease(this.#node), askedAt, members);
   }
 
   /** Sends a heartbeat, unless the previous one is still pending. */
   async beat(): Promise<void> {
-    if (this.#pendingBeat === undefined) await this.#beatOnce();
+    if (this.#pendingBeat === undefined) await this.#startOrJoinBeat();
   }
 
   /** Ends the lease, so that other nodes can take this node's shards at once. */
   async end(): Promise<void> {
     this.#housekeeper.close();
     const ended = this.#store.endLease(this.#node).catch(ignore("The lease expires anyway"));
-    await Promise.all([ended, this.#reportLoss()]);
+    await Promise.all([ended, this.#reportLostCommits()]);
   }
 
   /** Emits `changes-lost` if the store has lost commits that it had acknowledged to this node. */
-  #reportLoss(): Promise<void> | undefined {
-    return this.#reportingLoss ??= this.#store.lostChanges?.().then((lost) => {
+  #reportLostCommits(): Promise<void> | undefined {
+    return this.#pendingLossReport ??= this.#store.lostChanges?.().then((lost) => {
       const shards = lost.map(({ kind, index }) => ({ entity: kind, shard: index }));
       if (shards.length > 0) this.#emit({ kind: "changes-lost", shards });
-    }, ignore("The next heartbeat asks again")).finally(() => this.#reportingLoss = undefined);
+    }, ignore("The next heartbeat asks again")).finally(() => this.#pendingLossReport = undefined);
   }
 
-  #beatOnce(): Promise<void> {
+  #startOrJoinBeat(): Promise<void> {
     return this.#pendingBeat ??= this.#renew().finally(() => this.#pendingBeat = undefined);
   }
 
   async #renew(): Promise<void> {
     const startedAt = this.#clock.now();
-    const members = this.#unlisted.members();
+    const members = this.#unlistedMembers.members();
     try {
       // If requests reach the store but replies are lost, heartbeats would renew the lease of a node that cannot work.
       // So a read must succeed first.
       if (this.isLeaseExpired) await this.#store.owned([]);
       this.#recordRenewal(await this.#store.renewLease(this.#node), startedAt, members);
-      this.#reportLoss();
+      this.#reportLostCommits();
       if (this.#outage !== undefined) this.#recordRecovery();
       // A reply that was delayed by the outage may be too old to renew the lease.
-      if (!this.isFailing) this.#notifyListeners();
+      if (!this.isFailing) this.#notifyOutageListeners();
     } catch (error) {
       this.duplicates.recordHeartbeat(undefined);
       this.#recordFailure(error);
@@ -225,10 +225,10 @@ export class Heartbeat {
   #recordRecovery(): void {
     this.#outage = undefined;
     this.#emit({ kind: "store-answers" });
-    for (const { shard, claim } of [...this.#unreleased.values()]) this.release(shard, claim);
+    for (const { shard, claim } of [...this.#unconfirmedReleases.values()]) this.release(shard, claim);
   }
 
-  #notifyListeners(): void {
+  #notifyOutageListeners(): void {
     const listeners = [...this.#outageListeners];
     this.#outageListeners.clear();
     for (const listener of listeners) listener();
@@ -244,14 +244,14 @@ export class Heartbeat {
   #recordRenewal(lease: Lease, askedAt: number, members: MemberUids): void {
     const { now, nodes, timeline } = lease;
     this.duplicates.recordHeartbeat(lease);
-    if (this.isLeaseExpired) this.#lapses++;
+    if (this.isLeaseExpired) this.#leaseLapseCount++;
     if (this.isLeaseExpiring && this.#renewedAt > -Infinity) this.#recoveredAt = this.#clock.now();
     this.#renewedAt = askedAt;
     this.#storeClockOffset = now - this.#clock.now();
-    warnIfSetBack("the database server", this.#leaseTime - now);
-    this.#leaseTime = now;
+    warnIfSetBack("the database server", this.#storeTimeAtLastBeat - now);
+    this.#storeTimeAtLastBeat = now;
     this.#liveNodes = new Set(nodes);
-    this.#unlisted.recordLeaseHolders(members, this.#liveNodes);
+    this.#unlistedMembers.recordLeaseHolders(members, this.#liveNodes);
     for (const node of nodes) this.#silentSince.delete(node);
     if (timeline !== this.#timeline && this.#timeline !== "") this.#restartedAt = this.#clock.now();
     if (timeline !== this.#timeline) this.#pastTimelines.add(this.#timeline);

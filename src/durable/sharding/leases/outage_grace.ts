@@ -71,11 +71,13 @@ export class OutageGrace {
     const now = this.#clock.now();
     for (const [node, until] of this.#promisesGiven) if (until <= now) this.#promisesGiven.delete(node);
     if (!this.#heartbeat.isLeaseExpiring) return this.#promisesReceived.clear();
-    for (const node of this.#competitors()) this.#ask(node).catch(ignore("A silent rival has promised nothing"));
+    for (const node of this.#competitors()) {
+      this.#requestGrace(node).catch(ignore("A silent rival has promised nothing"));
+    }
   }
 
   /** Requests a grace period. It is timed from the request, so it expires here before it does on the other node. */
-  async #ask(node: string): Promise<void> {
+  async #requestGrace(node: string): Promise<void> {
     const until = this.#clock.now() + OUTAGE_GRACE.promiseMs;
     const options = { timeout: OUTAGE_GRACE.promiseMs, about: { target: node, messageType: "owns" } };
     const response = await this.#peers.ask(node, graceRequest(this.#peers.self), options);

@@ -10,7 +10,7 @@ import type { BalancerOptions } from "./balancer_options.ts";
 export class NonMemberDetector {
   readonly #options: BalancerOptions;
   /** The non-members that use the store, and by when each should have joined. */
-  #dueAt: ReadonlyMap<string, number> = new Map();
+  #joinDeadlines: ReadonlyMap<string, number> = new Map();
   #hasReported = false;
 
   constructor(options: BalancerOptions) {
@@ -23,10 +23,11 @@ export class NonMemberDetector {
     const nodes = [...stored!.heartbeat.liveNodes].filter((node) => !peers.isMember(node));
     const now = clock.now();
     // A new node may appear in the store before it appears in the membership.
-    const dueAt = (node: string) => this.#dueAt.get(node) ?? now + LEASE_MS + (peers.joinMsMax?.(node) ?? 0);
-    this.#dueAt = new Map(nodes.map((node) => [node, dueAt(node)]));
+    const joinDeadlineOf = (node: string) =>
+      this.#joinDeadlines.get(node) ?? now + LEASE_MS + (peers.joinMsMax?.(node) ?? 0);
+    this.#joinDeadlines = new Map(nodes.map((node) => [node, joinDeadlineOf(node)]));
     if (nodes.length === 0) this.#hasReported = false;
-    if (this.#hasReported || nodes.every((node) => now < dueAt(node))) return;
+    if (this.#hasReported || nodes.every((node) => now < joinDeadlineOf(node))) return;
     this.#hasReported = true;
     emit({ kind: "strangers", nodes });
   }

@@ -5,7 +5,7 @@
 
 import { ShardLostError, STORE_RESTARTED } from "../../actor/gate.ts";
 import type { Claim } from "../../store/store.ts";
-import { LEASE_RENEWAL_MS } from "../limits.ts";
+import { HANDLER_ABORT_DELAY_MS } from "../limits.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { BalancerOptions } from "./balancer_options.ts";
 import { claimHolder, runningShard } from "./local_shards.ts";
@@ -14,7 +14,7 @@ import { claimHolder, runningShard } from "./local_shards.ts";
 export class ShardFence {
   readonly #options: BalancerOptions;
   /** When this node was first found to have neither a lease nor an outage grace period. */
-  #exposedSince: number | undefined;
+  #unprotectedSince: number | undefined;
 
   constructor(options: BalancerOptions) {
     this.#options = options;
@@ -51,8 +51,8 @@ export class ShardFence {
   /** Aborts async handlers once other nodes may claim their shards. They would otherwise run until their commit. */
   abortHandlers(): void {
     const { context: { clock }, kinds, stored } = this.#options;
-    if (!stored!.grace.isExposed) return this.#exposedSince = undefined;
-    if (clock.now() - (this.#exposedSince ??= clock.now()) < LEASE_RENEWAL_MS) return;
+    if (!stored!.grace.isExposed) return this.#unprotectedSince = undefined;
+    if (clock.now() - (this.#unprotectedSince ??= clock.now()) < HANDLER_ABORT_DELAY_MS) return;
     for (const { own } of kinds.values()) {
       for (const shard of own.open.map((index) => runningShard(own.get(index)))) {
         if (shard?.isBusy) shard.gate.lose(new ShardLostError("The lease of this node has run out"));

@@ -10,7 +10,11 @@ import { workflowsOf } from "./local_shards.ts";
 import type { ShardMoves } from "./shard_moves.ts";
 
 /** Creates the {@linkcode ShardLoans} that lends and borrows the shards of a workflow kind. */
-export function loansOf({ name, permits }: HostedWorkflow, options: BalancerOptions, moves: ShardMoves): ShardLoans {
+export function createShardLoans(
+  { name, permits }: HostedWorkflow,
+  options: BalancerOptions,
+  moves: ShardMoves,
+): ShardLoans {
   const { context: { clock, counts }, peers, stored, kinds } = options;
 
   /** The other hosts with the same code version; empty if this node is closing or cannot reach the store. */

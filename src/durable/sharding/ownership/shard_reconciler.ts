@@ -9,7 +9,7 @@ import { ShardLostError } from "../../actor/gate.ts";
 import { isHostedWorkflow } from "../../host/features.ts";
 import { INBOX_KIND } from "../../store/inbox.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";
-import { BACKGROUND_MOVES_MAX, BEATS_PER_SEARCH } from "../limits.ts";
+import { BACKGROUND_MOVES_MAX, HEARTBEATS_PER_RECONCILE } from "../limits.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 import { shardsToTake } from "../placement/placement.ts";
@@ -31,7 +31,7 @@ export class ShardReconciler {
   readonly #options: BalancerOptions;
   readonly #isLeaving: () => boolean;
   readonly #claimPermits: Semaphore = new Semaphore(BACKGROUND_MOVES_MAX);
-  #beats = 0;
+  #heartbeatCount = 0;
   /** Whether owners may have changed since the shards were last compared with the store. */
   #needsReconcile = true;
   #isReconciling = false;
@@ -56,7 +56,8 @@ export class ShardReconciler {
     const { heartbeat } = stored!;
     // Without a cluster, polling the store is the only way to learn quickly that another process has taken over.
     const hasCompetitor = peers.isAlone && heartbeat.liveNodes.size > 1;
-    const isDue = ++this.#beats % BEATS_PER_SEARCH === 0 || hasCompetitor || heartbeat.timeline !== this.#timeline;
+    const isDue = ++this.#heartbeatCount % HEARTBEATS_PER_RECONCILE === 0 || hasCompetitor ||
+      heartbeat.timeline !== this.#timeline;
     this.#timeline = heartbeat.timeline;
     if (isDue || heartbeat.duplicates.ended > this.#duplicatesEnded) this.#needsReconcile = true;
     if (!this.#needsReconcile || this.#isReconciling) return;
@@ -81,31 +82,31 @@ export class ShardReconciler {
     const { context: { builtIns }, kinds, hosted, stored } = this.#options;
     const { store, heartbeat: { liveNodes, duplicates: { ended } } } = stored!;
     // Take a snapshot first: the result may be stale for a shard that is claimed or released during the query.
-    const before = [...kinds].map(([name, kind]) => {
+    const snapshots = [...kinds].map(([name, kind]) => {
       return { name, kind, local: new Map(kind.own.indexes.map((index) => [index, kind.own.get(index)])) };
     });
     // Also look for shards of built-in kinds, which must keep running after the node that first hosted them has left.
     // Most are needed only with workflows, but inbox forwarders also serve actors.
     const hasWorkflows = hosted.values().some(isHostedWorkflow);
     const hasInbox = store.inbox !== undefined && hosted.size > 0;
-    const missing = builtIns.missing.filter((name) => name === INBOX_KIND ? hasInbox : hasWorkflows);
-    const owned = Map.groupBy(await store.owned([...hosted.keys(), ...missing]), ({ kind }) => kind);
-    for (const name of missing) if (owned.has(name) && !this.#isLeaving()) builtIns.found(name);
+    const unhostedBuiltIns = builtIns.missing.filter((name) => name === INBOX_KIND ? hasInbox : hasWorkflows);
+    const owned = Map.groupBy(await store.owned([...hosted.keys(), ...unhostedBuiltIns]), ({ kind }) => kind);
+    for (const name of unhostedBuiltIns) if (owned.has(name) && !this.#isLeaving()) builtIns.found(name);
     const hasDuplicateEnded = ended > this.#duplicatesEnded;
     this.#duplicatesEnded = ended;
-    for (const { name, kind, local } of before) {
+    for (const { name, kind, local } of snapshots) {
       const rows = owned.get(name) ?? [];
       kind.setVersions(rows.filter(({ index }) => !kind.own.has(index)));
       const snapshot = { name, kind, local, rows };
-      this.#dropTaken(snapshot, hasDuplicateEnded);
-      this.#takeOrphans(snapshot, liveNodes);
+      this.#dropTakenOverShards(snapshot, hasDuplicateEnded);
+      this.#claimOrphanedShards(snapshot, liveNodes);
     }
   }
 
   /** Drops the shards that the store has given to another process. */
-  #dropTaken({ name, kind: { own }, local, rows }: OwnershipSnapshot, hasDuplicateEnded: boolean): void {
-    const ours = rows.filter(({ owner }) => owner === this.#options.peers.self);
-    const epochs = new Map(ours.map(({ index, epoch }) => [index, epoch]));
+  #dropTakenOverShards({ name, kind: { own }, local, rows }: OwnershipSnapshot, hasDuplicateEnded: boolean): void {
+    const ownRows = rows.filter(({ owner }) => owner === this.#options.peers.self);
+    const epochs = new Map(ownRows.map(({ index, epoch }) => [index, epoch]));
     for (const [index, shard] of local) {
       if (shard === undefined || shard !== own.get(index)) continue;
       const epoch = epochs.get(index);
@@ -116,7 +117,7 @@ export class ShardReconciler {
   }
 
   /** Claims the shards that are assigned to this node and have no live owner. */
-  #takeOrphans(
+  #claimOrphanedShards(
     { name, kind: { own, assignedNodes }, local, rows }: OwnershipSnapshot,
     liveNodes: ReadonlySet<string>,
   ): void {

@@ -7,7 +7,7 @@ import { Semaphore } from "../../../base/waiting/semaphore.ts";
 import type { TellLookup } from "../../actor/entity_host.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import { idOf, keyOf, kindOf, type TellId } from "../../store/turn.ts";
-import { TELLS_REMEMBERED_MAX } from "../limits.ts";
+import { CACHED_TELL_IDS_MAX } from "../limits.ts";
 
 /**
  * Checks whether a tell to this shard is still unhandled. A tell is redelivered after a timeout or a shard move. The
@@ -16,40 +16,40 @@ import { TELLS_REMEMBERED_MAX } from "../limits.ts";
  */
 export class UnhandledTells implements TellLookup {
   readonly #store: SharedStore;
-  readonly #isOwn: (entityId: string) => boolean;
-  readonly #known: Set<string> = new Set();
-  readonly #reads: Semaphore = new Semaphore(1);
+  readonly #isInThisShard: (entityId: string) => boolean;
+  readonly #unhandledIds: Set<string> = new Set();
+  readonly #readLock: Semaphore = new Semaphore(1);
   /** The tells that were handled during the current outbox read, whose result may still list them. */
   #handledMeanwhile: Set<string> | undefined;
 
   /** `isOwn` says whether an actor belongs to this shard. */
   constructor(store: SharedStore, isOwn: (entityId: string) => boolean) {
     this.#store = store;
-    this.#isOwn = isOwn;
+    this.#isInThisShard = isOwn;
   }
 
   async isUnhandled(tell: TellId): Promise<boolean> {
     const id = idOf(tell);
-    return this.#known.has(id) || await this.#reads.run(async () => {
-      if (!this.#known.has(id)) await this.#readFrom(tell);
-      return this.#known.has(id);
+    return this.#unhandledIds.has(id) || await this.#readLock.run(async () => {
+      if (!this.#unhandledIds.has(id)) await this.#readOutboxFrom(tell);
+      return this.#unhandledIds.has(id);
     });
   }
 
   handled(tell: TellId): void {
-    if (this.#known.size > 0) this.#known.delete(idOf(tell));
+    if (this.#unhandledIds.size > 0) this.#unhandledIds.delete(idOf(tell));
     this.#handledMeanwhile?.add(idOf(tell));
   }
 
-  async #readFrom({ shard, position, n }: TellId): Promise<void> {
+  async #readOutboxFrom({ shard, position, n }: TellId): Promise<void> {
     const handled = this.#handledMeanwhile = new Set();
     try {
       // A shard id has the form `kind/index`, so the helpers for actor names can parse it.
       const page = await this.#store.shard(kindOf(shard!), Number(keyOf(shard!))).tells({ position, n: n - 1 });
-      if (this.#known.size > TELLS_REMEMBERED_MAX) this.#known.clear();
+      if (this.#unhandledIds.size > CACHED_TELL_IDS_MAX) this.#unhandledIds.clear();
       for (const row of page) {
         const id = idOf({ ...row, shard: shard! });
-        if (this.#isOwn(row.target) && !handled.has(id)) this.#known.add(id);
+        if (this.#isInThisShard(row.target) && !handled.has(id)) this.#unhandledIds.add(id);
       }
     } finally {
       this.#handledMeanwhile = undefined;

@@ -57,8 +57,8 @@ export interface OwnedElsewhere {
 }
 
 /** Whether a claim was unsuccessful. False for a shard that was claimed, even if it has closed since. */
-export function isElsewhere(taken: LocalShard | OwnedElsewhere): taken is OwnedElsewhere {
-  return taken.isOpen === undefined;
+export function isOwnedElsewhere(claimResult: LocalShard | OwnedElsewhere): claimResult is OwnedElsewhere {
+  return claimResult.isOpen === undefined;
 }
 
 type OwnShardState =
@@ -90,7 +90,7 @@ export class OwnShards {
   readonly #options: OwnShardsOptions;
   readonly #states: Map<number, OwnShardState> = new Map();
   /** The pending closes of lost or released shards whose actors have not stopped yet. */
-  readonly #ending: Map<Promise<unknown>, LocalShard> = new Map();
+  readonly #closingShards: Map<Promise<unknown>, LocalShard> = new Map();
   /** For each lost or released shard, a promise that resolves when it has forwarded all of its messages. */
   readonly #forwarding: Map<number, Promise<unknown>> = new Map();
   /** The shards whose previous owner is still forwarding messages to this node. */
@@ -112,7 +112,7 @@ export class OwnShards {
 
   /** All shards that may still have actors on this node, including those that are moving away or were lost. */
   get all(): readonly LocalShard[] {
-    return [...this.#states.values().flatMap(({ shard }) => shard ? [shard] : []), ...this.#ending.values()];
+    return [...this.#states.values().flatMap(({ shard }) => shard ? [shard] : []), ...this.#closingShards.values()];
   }
 
   /** The number of shards that are moving away. */
@@ -149,7 +149,7 @@ export class OwnShards {
     this.#dropIfClosed(index);
     const state = this.#states.get(index);
     if (state !== undefined) return state.kind === "open" ? Promise.resolve(state.shard) : state.done;
-    return this.#track(index, this.#options.claim(index, options));
+    return this.#trackTransition(index, this.#options.claim(index, options));
   }
 
   /** Takes a shard for which no message waits. Resolves when it is running, has no work, or has another owner. */
@@ -163,24 +163,26 @@ export class OwnShards {
 
   /**
    * Moves an open shard to `next`. Messages that arrive meanwhile wait, and are then sent to the node that
-   * `ownerNow` names after the drain.
+   * `currentOwner` names after the drain.
    */
-  async giveUp(index: number, next: string | undefined, ownerNow = (): string | undefined => next): Promise<void> {
+  async giveUp(index: number, next: string | undefined, currentOwner = (): string | undefined => next): Promise<void> {
     const shard = this.get(index);
     if (shard === undefined) return;
     const released = shard.close(next).then(() => {
-      if (shard.forwardingDone !== undefined) this.#awaitEnd(index, shard, shard.forwardingDone);
-      return { owner: ownerNow() };
+      if (shard.forwardingDone !== undefined) this.#trackClosingShard(index, shard, shard.forwardingDone);
+      return { owner: currentOwner() };
     });
-    await this.#track(index, released, shard);
+    await this.#trackTransition(index, released, shard);
   }
 
   /** Drops a shard that has another owner or cannot be written, also during its move. Its actors then end. */
   lost(index: number, shard: LocalShard): void {
     const isCurrent = this.#states.get(index)?.shard === shard;
     if (isCurrent) this.#states.delete(index);
-    this.#awaitEnd(index, shard, shard.close());
-    if (!shard.forwards && shard.forwardingDone !== undefined) this.#awaitEnd(index, shard, shard.forwardingDone);
+    this.#trackClosingShard(index, shard, shard.close());
+    if (!shard.forwards && shard.forwardingDone !== undefined) {
+      this.#trackClosingShard(index, shard, shard.forwardingDone);
+    }
     if (isCurrent) this.#options.settled(index, undefined);
   }
 
@@ -218,7 +220,7 @@ export class OwnShards {
 
   /** Resolves when the actors of all lost or released shards have stopped. */
   async ended(): Promise<void> {
-    await Promise.all(this.#ending.keys());
+    await Promise.all(this.#closingShards.keys());
   }
 
   #dropIfClosed(index: number): void {
@@ -226,9 +228,9 @@ export class OwnShards {
     if (state?.kind === "open" && !state.shard.isOpen) this.lost(index, state.shard);
   }
 
-  #awaitEnd(index: number, shard: LocalShard, ended: Promise<unknown>): void {
-    const ending: Promise<unknown> = ended.finally(() => this.#ending.delete(ending));
-    this.#ending.set(ending, shard);
+  #trackClosingShard(index: number, shard: LocalShard, ended: Promise<unknown>): void {
+    const ending: Promise<unknown> = ended.finally(() => this.#closingShards.delete(ending));
+    this.#closingShards.set(ending, shard);
     if (!shard.forwards) return;
     const all = Promise.allSettled([this.#forwarding.get(index), shard.actors.drained]).then(() => {
       if (this.#forwarding.get(index) !== all) return;
@@ -239,7 +241,7 @@ export class OwnShards {
   }
 
   /** Tracks a shard while it is being claimed or, if `leaving` is given, moved. */
-  #track(
+  #trackTransition(
     index: number,
     change: Promise<LocalShard | OwnedElsewhere>,
     leaving?: LocalShard,
@@ -251,7 +253,7 @@ export class OwnShards {
       if (result.isOpen) this.#states.set(index, { kind: "open", shard: result });
       else this.#states.delete(index);
       if (result.isOpen === false) this.lost(index, result);
-      this.#options.settled(index, isElsewhere(result) ? result : undefined);
+      this.#options.settled(index, isOwnedElsewhere(result) ? result : undefined);
       return result;
     };
     const done = change.then(settle, (error) => {

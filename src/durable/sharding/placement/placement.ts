@@ -6,7 +6,7 @@
 
 import { hash } from "../../../base/data/rendezvous.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";
-import { MOVING_SHARE, STABLE_MS } from "../limits.ts";
+import { CONCURRENT_MOVES_SHARE, STABLE_MEMBERSHIP_MS } from "../limits.ts";
 
 /** The factor by which a node may exceed an even share of shards, so that a membership change moves few of them. */
 const IMBALANCE_FACTOR_MAX = 1.25;
@@ -75,7 +75,7 @@ export interface PlacementView {
 
 /**
  * Selects the misplaced shards to move now. Only a few move at a time, so that few actors pause, and only after
- * membership has been stable for `STABLE_MS`.
+ * membership has been stable for `STABLE_MEMBERSHIP_MS`.
  */
 export function shardsToGiveUp(
   { self, assignedNodes }: PlacementView,
@@ -85,8 +85,8 @@ export function shardsToGiveUp(
     readonly stableMs: number;
   },
 ): readonly number[] {
-  if (stableMs < STABLE_MS) return [];
-  const shardsMax = Math.max(1, Math.floor(assignedNodes.length * MOVING_SHARE));
+  if (stableMs < STABLE_MEMBERSHIP_MS) return [];
+  const shardsMax = Math.max(1, Math.floor(assignedNodes.length * CONCURRENT_MOVES_SHARE));
   return open.filter((index) => assignedNodes[index] !== self).slice(0, Math.max(0, shardsMax - leaving));
 }
 

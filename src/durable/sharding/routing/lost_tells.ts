@@ -12,7 +12,7 @@
 
 import type { Reports } from "../../../runtime/reporting/reports.ts";
 import { OwnerLostError } from "../../common/errors.ts";
-import { resultOf, type ShardTask } from "./shard_task.ts";
+import { sendResultOfError, type ShardTask } from "./shard_task.ts";
 
 /** For each reason, the text that completes the sentence "The tell was dropped, because ...". */
 const EXPLANATIONS = {
@@ -37,6 +37,6 @@ export function logLostTell(reports: Reports, task: ShardTask, reason: LossReaso
 /** Logs a tell whose attempt has thrown. A timeout is left out, because the tell may still arrive. */
 export function logFailedTell(reports: Reports, task: ShardTask, error: unknown): void {
   if (error instanceof OwnerLostError) return logLostTell(reports, task, "abandoned", error);
-  const result = resultOf(error, undefined);
+  const result = sendResultOfError(error, undefined);
   if (result !== "timeout") logLostTell(reports, task, result === "sent" ? "failed" : result, error);
 }

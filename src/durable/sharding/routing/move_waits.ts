@@ -14,7 +14,7 @@ import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 
 /** The actors of one shard that have sent tells to another shard during its move. */
-class Senders {
+class TellSenders {
   /** The turn in which each sender has sent its first tell. */
   readonly #firstTurns: Map<Cell, number> = new Map();
   /** The senders that have reached a later turn, and so do not await their tells. */
@@ -42,7 +42,7 @@ class Senders {
 export class MoveWaits {
   readonly #localShard: (entityId: string) => LocalShard | undefined;
   /** For each shard that is moving away, the senders of its tells, by their own shard. */
-  readonly #senders: WeakMap<LocalShard, Map<LocalShard, Senders>> = new WeakMap();
+  readonly #senders: WeakMap<LocalShard, Map<LocalShard, TellSenders>> = new WeakMap();
 
   /** `localShard` returns the shard of an entity id, if it is open on this node or is moving away. */
   constructor(localShard: (entityId: string) => LocalShard | undefined) {
@@ -53,13 +53,13 @@ export class MoveWaits {
   addWait(sender: Cell, entityId: string): "waits" | "deadlock" {
     const target = this.#localShard(entityId);
     if (!(target instanceof InMemoryShard && target.actors.isClosed)) return "waits";
-    const own = this.#shardOf(sender);
-    if (own === undefined) return "waits";
-    if (this.#blocks(own, target)) return "deadlock";
-    const byShard = this.#senders.get(target) ?? new Map<LocalShard, Senders>();
-    const senders = byShard.get(own) ?? new Senders();
+    const senderShard = this.#shardOf(sender);
+    if (senderShard === undefined) return "waits";
+    if (this.#blocks(senderShard, target)) return "deadlock";
+    const byShard = this.#senders.get(target) ?? new Map<LocalShard, TellSenders>();
+    const senders = byShard.get(senderShard) ?? new TellSenders();
     senders.add(sender);
-    this.#senders.set(target, byShard.set(own, senders));
+    this.#senders.set(target, byShard.set(senderShard, senders));
     return "waits";
   }
 

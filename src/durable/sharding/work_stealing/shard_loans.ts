@@ -17,7 +17,7 @@ import { ignore } from "../../../base/waiting/ignore.ts";
 import { warnOnce } from "../../../base/log.ts";
 import { LEASE_MS } from "../../common/limits.ts";
 import type { PermitUse, ShardLoad } from "../../host/features.ts";
-import { LOAN_ARRIVAL_MS, LOAN_OFFER_MS, LOAN_OFFERS_MAX, LOAN_POLL_MS } from "../limits.ts";
+import { LOAN_ARRIVAL_MS, LOAN_OFFER_RESEND_MS, LOAN_OFFERS_MAX, LOAN_POLL_MS } from "../limits.ts";
 import { shardsToLend } from "./loan_rule.ts";
 import { loanOffer, loanRequest } from "../protocol/owns_requests.ts";
 import type { LoanMessage, Peers } from "../protocol/peers.ts";
@@ -27,7 +27,7 @@ import type { LoanMessage, Peers } from "../protocol/peers.ts";
  * `waitMs` while no step started or ended on its worker. Short jobs get no such advice, because more shards slow their
  * commits.
  */
-const FEW_SHARDS = { perWorker: 4, waitMs: 60_000 } as const;
+const FEW_SHARDS_WARNING = { perWorker: 4, waitMs: 60_000 } as const;
 
 export interface ShardLoansOptions {
   readonly kind: string;
@@ -69,7 +69,7 @@ export class ShardLoans {
     const { clock, permits, partners } = this.#options;
     const nodes = new Set(partners());
     for (const [node, at] of this.#offeredAt) {
-      if (!nodes.has(node) || clock.now() - at >= LOAN_OFFER_MS) this.#offeredAt.delete(node);
+      if (!nodes.has(node) || clock.now() - at >= LOAN_OFFER_RESEND_MS) this.#offeredAt.delete(node);
     }
     permits.shareWith(nodes.size === 0 ? undefined : () => this.#pollForNewWork());
     if (nodes.size === 0) this.#timer = void this.#timer?.cancel();
@@ -113,12 +113,12 @@ export class ShardLoans {
     this.#timer = undefined;
     const partners = this.#options.partners();
     const withoutOffer = this.#options.permits.waiting > 0 ? partners.filter((node) => !this.#offeredAt.has(node)) : [];
-    if (withoutOffer.length > 0) this.#offer(withoutOffer.slice(0, LOAN_OFFERS_MAX));
+    if (withoutOffer.length > 0) this.#offerWork(withoutOffer.slice(0, LOAN_OFFERS_MAX));
     this.#borrow(Math.min(this.#previousCapacity, this.#capacity)).catch(ignore("The lender offers again"));
     if (withoutOffer.length > 0 || this.#lenders.size > 0) this.#schedulePoll();
   }
 
-  #offer(nodes: readonly string[]): void {
+  #offerWork(nodes: readonly string[]): void {
     const { kind, clock, peers, loads } = this.#options;
     if (shardsToLend(loads(), 1).length === 0) return this.#warnOfFewShards();
     for (const node of nodes) {
@@ -130,8 +130,10 @@ export class ShardLoans {
   #warnOfFewShards(): void {
     const { kind, shards, clock, permits, partners, loads } = this.#options;
     const workers = partners().length + 1;
-    if (workers * FEW_SHARDS.perWorker <= shards || clock.now() - permits.changedAt < FEW_SHARDS.waitMs) return;
-    if (!loads().values().some((load) => load.waitingSteps > 0 && load.waitedMs >= FEW_SHARDS.waitMs)) return;
+    if (
+      workers * FEW_SHARDS_WARNING.perWorker <= shards || clock.now() - permits.changedAt < FEW_SHARDS_WARNING.waitMs
+    ) return;
+    if (!loads().values().some((load) => load.waitingSteps > 0 && load.waitedMs >= FEW_SHARDS_WARNING.waitMs)) return;
     const text = `A job of "${kind}" has waited a minute, and cannot go to another worker, because a long job of its ` +
       `shard is running. With ${workers} workers on ${shards} shards, that is common. If workers are idle meanwhile, ` +
       "run this kind in a store with more shards; see the guide's page on a fleet of workers";
@@ -159,12 +161,12 @@ export class ShardLoans {
       if (!mayBorrow()) return;
       this.#lenders.delete(node);
       const { requests } = permits;
-      const awaited = this.#expectedWork = { until: clock.now() + LOAN_ARRIVAL_MS, requests: Infinity };
+      const expectedWork = this.#expectedWork = { until: clock.now() + LOAN_ARRIVAL_MS, requests: Infinity };
       const options = { timeout: LEASE_MS, about: { target: node, messageType: "owns" } };
       const response = await peers.ask(node, loanRequest(kind, peers.self, capacity), options);
       const steps = response.kind === "reply" ? response.value as number : 0;
-      awaited.until = clock.now() + LOAN_ARRIVAL_MS;
-      awaited.requests = requests + Math.min(steps, capacity);
+      expectedWork.until = clock.now() + LOAN_ARRIVAL_MS;
+      expectedWork.requests = requests + Math.min(steps, capacity);
     }
   }
 }

@@ -7,7 +7,7 @@ import type { Clock, ClockTimer } from "../../../base/clock.ts";
 import { onAbort } from "../../../base/waiting/abort_listeners.ts";
 import { NotStoredError } from "../../common/errors.ts";
 import { RETRY } from "../../common/limits.ts";
-import { closedError } from "../../host/loaded_actors.ts";
+import { mailboxClosedError } from "../../host/loaded_actors.ts";
 
 /** Wakes a waiting caller with the awaited value, or without one to make it check again. */
 type Wake<T> = (found?: T) => void;
@@ -30,7 +30,7 @@ export class ResultWaiters<T> {
   ): Promise<T | undefined> {
     for (;;) {
       // After `close()`, nothing would wake this caller.
-      if (this.#isClosed) throw closedError(entityId, "the entities are closed");
+      if (this.#isClosed) throw mailboxClosedError(entityId, "the entities are closed");
       const { promise: woken, resolve: wake } = Promise.withResolvers<T | undefined>();
       const waiting = this.#waiting.get(entityId) ?? new Map();
       this.#waiting.set(entityId, waiting.set(wake, ticket));

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { STABLE_MS } from "../../../../../src/durable/sharding/limits.ts";
+import { STABLE_MEMBERSHIP_MS } from "../../../../../src/durable/sharding/limits.ts";
 import {
   assignByVersion,
   assignShards,
@@ -80,7 +80,7 @@ const all = assignedNodes.map((_, index) => index);
 
 Deno.test("a node releases misplaced shards a tenth at a time, once membership is stable", () => {
   const situation = { self: "a", assignedNodes };
-  const stableMs = STABLE_MS;
+  const stableMs = STABLE_MEMBERSHIP_MS;
   assertEquals(shardsToGiveUp(situation, { open: all, leaving: 0, stableMs }), [10, 11]);
   assertEquals(shardsToGiveUp(situation, { open: all, leaving: 1, stableMs }), [10]);
   assertEquals(shardsToGiveUp(situation, { open: all, leaving: 2, stableMs }), []);

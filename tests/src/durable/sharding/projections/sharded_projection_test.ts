@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Entities } from "../../../../../src/durable/mod.ts";
-import { LAST_BATCH_MS } from "../../../../../src/durable/sharding/limits.ts";
+import { PROJECTION_STOP_WAIT_MS } from "../../../../../src/durable/sharding/limits.ts";
 import { Delay } from "../../../../../src/base/waiting/delay.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { Nodes } from "../nodes.ts";
@@ -53,7 +53,7 @@ Deno.test("a projection that hangs holds up neither a move nor the handover of a
   }
   assert(count(nodes, "a", "shard-given-up") > 0);
   a.close();
-  await nodes.clock.advance(LAST_BATCH_MS + 100);
+  await nodes.clock.advance(PROJECTION_STOP_WAIT_MS + 100);
   await nodes.run(addAll(b), 100);
   assertEquals(count(nodes, "b", "shard-taken"), 4);
 });

@@ -1,7 +1,7 @@
 // How one node treats routes that contradict the placement. The other nodes are scripted. In virtual time.
 
 import { assertEquals } from "@std/assert";
-import { STABLE_MS } from "../../../../../src/durable/sharding/limits.ts";
+import { STABLE_MEMBERSHIP_MS } from "../../../../../src/durable/sharding/limits.ts";
 import { assignByVersion } from "../../../../../src/durable/sharding/placement/placement.ts";
 import type { PeerResponse } from "../../../../../src/durable/sharding/protocol/peer_response.ts";
 import { ShardedKind, type ShardedKindOptions } from "../../../../../src/durable/sharding/routing/sharded_kind.ts";
@@ -40,7 +40,7 @@ for (const hasStore of [false, true]) {
 
 test("once the hosts are stable, a message by an old route is redirected, and opens no shard", async () => {
   const { kind, clock, claims } = openKind({ self: OTHER, hasStore: false });
-  await clock.advance(STABLE_MS);
+  await clock.advance(STABLE_MEMBERSHIP_MS);
   const request = { type: "deliver", stream: "room/a", message: { type: "say" }, bounces: 0 } as const;
   const call = { timeout: 1_000, signal: new AbortController().signal, accepted: () => {}, isAsk: true };
   const response = await kind.receiver.receive(0, request, call);
