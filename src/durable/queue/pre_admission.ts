@@ -26,7 +26,7 @@ export function dispatcherOf(ctx: TurnContext): SlotDispatcher {
   return dispatchersIn(ctx.host as Shard).of(ctx.key);
 }
 
-/** Calls `tell` with the queue's slot dispatcher if and when the current turn is committed. */
+/** Calls `notify` with the queue's slot dispatcher if and when the current turn is committed. */
 export function notifyDispatcher(ctx: TurnContext, notify: (dispatcher: SlotDispatcher) => void): void {
   (ctx.open("tell the desk").onStored ??= []).push(() => notify(dispatcherOf(ctx)));
 }
@@ -46,7 +46,10 @@ export function sendPreAdmission(
   });
 }
 
-/** Corrects a status for pre-admitted `jobs` that are not running: they count as waiting, or not at all if done. */
+/**
+ * Corrects a queue's status for pre-admitted `jobs` that are stored as running, but do not run. Those that have yet to
+ * start are counted as waiting, and those that are done are not counted.
+ */
 export function statusWithoutPreAdmitted(
   status: StoredStatus,
   jobs: readonly PreAdmittedJob[],

@@ -17,7 +17,10 @@ export interface QueueRateState {
   overridden?: OverrideRecord | undefined;
   /** The total number of admissions and retries that were counted against the rate limit. */
   rated: number;
-  /** The number of the oldest admission that is still stored although a lowered rate does not need it. */
+  /**
+   * After the rate's `count` was lowered, more admission times are stored than the rate needs. This is the sequence
+   * number of the oldest of those surplus rows, which are deleted a few at a time.
+   */
   surplusFrom?: number | undefined;
 }
 
@@ -65,13 +68,17 @@ export class QueueRate {
       queueState.surplusFrom ??= Math.max(0, rated - before.count);
     }
     if ((this.#admissions.get(rated - 1) ?? now) <= now) return;
-    // Treat the times that were booked under the earlier rate as past, or no job could begin before the last of them.
+    // Retries may have reserved future times under the earlier rate. Move those times to now. Otherwise no job could
+    // begin before the last of them, even under a higher rate.
     for (const [number, at] of this.#admissions.range({ reverse: true, limit: ROWS_PER_READ_MAX })) {
       if (at > now) this.#admissions.set(number, now);
     }
   }
 
-  /** How many admissions stay stored. A hosted rate needs its whole window again when its override is removed. */
+  /**
+   * How many admission times stay stored. If an override has lowered the rate, enough are kept for the hosted rate,
+   * which applies again when the override is removed.
+   */
   get #retainedCount(): number {
     const { limits, overridden } = this.#queueState();
     return Math.max(limits.rate?.count ?? 0, overridden?.hosted.rate?.count ?? 0);

@@ -97,7 +97,10 @@ export function isOwnSlot({ isHeld = false, from }: JobSlot): boolean {
   return isHeld && from === undefined;
 }
 
-/** Returns a copy of the job with top priority, which it keeps until it runs. Older nodes honor that order too. */
+/**
+ * Returns a copy of the job that sorts before all others, until the job runs. The copy changes the ordinary `priority`
+ * field, so older nodes follow that order too.
+ */
 export function withTopPriority(job: QueuedJob): QueuedJob {
   return { ...job, priority: -Number.MAX_VALUE, ownPriority: job.ownPriority ?? job.priority };
 }

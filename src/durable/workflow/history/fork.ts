@@ -27,15 +27,24 @@ export interface ForkPage {
   readonly entries: readonly Entry[];
   /** How many copied entries the code had processed. The rest are outcomes of commands that were in flight. */
   readonly heard: number;
-  /** If some of the copied steps run again: how many steps come before them. See `History.admitted`. */
+  /**
+   * Set if the fork runs some of the copied steps again. It is the number of steps before the fork's starting point,
+   * and becomes the fork's `History.admitted`.
+   */
   readonly admitted?: number | undefined;
   readonly input: string | undefined;
   readonly scheduledAt?: number | undefined;
-  /** Whether the original ended in strict mode, which matters if the copy includes its return or `Rejection`. */
+  /**
+   * Whether the original ended under the rules of `strict`. If the copied entries include the original's return or
+   * `Rejection`, the fork must replay them under the same rules.
+   */
   readonly isStrict?: true | undefined;
   /** Distinguishes the original from a later workflow with the same key. */
   readonly endedAt: number | undefined;
-  /** The first copied step that has an undo. Forks copy a prefix, so any fork with an undoable step has this one. */
+  /**
+   * The name of the first copied step that has an undo. Every fork copies a prefix of the history, so any two forks
+   * that copy undoable steps both copy this one. That makes it enough for detecting a conflict between forks.
+   */
   readonly undoable: string | undefined;
   /** The key of an earlier fork that has already copied an undoable step. */
   readonly owner: string | undefined;
@@ -144,7 +153,10 @@ export interface CopiedHistory {
   readonly heard: number;
   /** The steps that are copied only to keep the order of the others. They run again, with new idempotency keys. */
   readonly repeated: ReadonlySet<string>;
-  /** The commands concurrent with the failed step that the fork repeats, although they succeeded or had started. */
+  /**
+   * The commands that ran concurrently with the failed step, and that the fork must repeat although they had succeeded
+   * or started. The operator gets a warning about them.
+   */
   readonly unkept: readonly string[];
 }
 

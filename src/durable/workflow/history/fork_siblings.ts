@@ -13,7 +13,10 @@ export interface ConcurrentCommands {
   readonly end: number;
   /** The copied steps that have no result or were undone, and therefore run again. */
   readonly repeated: ReadonlySet<string>;
-  /** The other started children that must run again, and successful commands after a failed child. */
+  /**
+   * The commands that the fork repeats although they may have had an effect: other children that had started but have
+   * no result, and successful commands that cannot be copied because they follow such a child.
+   */
   readonly unkept: readonly string[];
 }
 

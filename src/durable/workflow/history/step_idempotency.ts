@@ -14,7 +14,10 @@ import type { IdempotencyRecordId } from "../../store/turn.ts";
 import { type Command, hasUndo, undoIdOf } from "./commands.ts";
 import { type HistoryView, isTerminated } from "./lifecycle.ts";
 
-/** Whether a step or undo may have idempotency records that only this workflow needs. Forks never share an undo. */
+/**
+ * Whether a step or its undo may have idempotency records that no other workflow needs. A step that was copied into a
+ * fork shares its records with the original workflow, but its undo does not.
+ */
 export function ownsIdempotencyRecords({ isTransaction, copiedFrom }: Command, isUndo: boolean): boolean {
   return !isTransaction && (isUndo || copiedFrom === undefined);
 }
@@ -32,7 +35,8 @@ export function interruptedIdempotencyRecords(history: HistoryView): Idempotency
   const running = steps.filter((step) =>
     step.kind === "step" && open.has(step.name) && ownsIdempotencyRecords(step, false)
   );
-  // The first attempt of an undo leaves no trace if its process dies, so any that has not ended may have begun.
+  // Nothing is stored when the first attempt of an undo begins. So assume that any undo which has not ended may have
+  // begun.
   const undoing = steps.filter((step) => hasUndo(step) && !undone.has(step.name) && ownsIdempotencyRecords(step, true));
   const keys = [...running.map(({ id }) => id), ...undoing.map(({ id }) => undoIdOf(id))];
   return keys.map((id) => ({ stream: EVERY_ACTOR, id }));

@@ -90,7 +90,8 @@ export class RunIndex {
 
   /** Loads the counts, and backfills the table if necessary. Returns `false` if a retry is needed. */
   async #readAndFill(): Promise<boolean> {
-    // Capture the claim first. An import invalidates it, so a concurrent backfill cannot mark the table complete.
+    // Take the shard's claim before reading. An import invalidates the claim, and `markIndexed` then has no effect. So
+    // a backfill that overlaps an import cannot mark the table as complete.
     const { store, gate: { claim } } = this.#shard;
     if (await this.#read()) return true;
     const isComplete = await this.#backfill.fill(this.#shard);

@@ -100,7 +100,10 @@ export function runRowOf(history: HistoryView, before: WorkflowStatus["kind"]): 
   };
 }
 
-/** Parses a row's tags and flags. Ignores stale flags, which format 2 nodes leave when they change the status. */
+/**
+ * Parses a row's tags and flags. A format 2 node may change a row's status without removing its flags, so a flag is
+ * ignored if it cannot apply to that status.
+ */
 export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | keyof typeof FILTER_FLAGS> {
   const all: readonly string[] = JSON.parse(row.tags);
   const has = ({ tag, statuses }: FilterFlag): boolean => all.includes(tag) && statuses.includes(row.status);

@@ -40,7 +40,10 @@ function consumedButUnprocessed({ entries, heard }: HistoryView): InboxEnvelope[
   return entries.some(isItsReceive) ? [{ message: decode(value), ticket }] : [];
 }
 
-/** Warns if the latest message stays in the inbox because its `receive` lost a race, despite a `then` callback. */
+/**
+ * Warns if the latest message stays in the inbox because its `receive` has lost a race, although the code has attached
+ * a `then` callback to that `receive`. The user probably expects the callback to run.
+ */
 export function warnIfReceiveLostRace({ ctx, host, history: { open, inbox } }: JournalTurn): void {
   if (inbox.length === 0) return;
   const { message } = envelopeOf(inbox.at(-1)!);

@@ -61,7 +61,10 @@ export class LostMessages implements ParticipantWatcher {
     this.#unusedMessage = undefined;
   }
 
-  /** Called when the code blocks. A message that only race losers got is lost if a pending `receive` matches it. */
+  /**
+   * Called when the code blocks. Looks for messages that have only fulfilled promises which had lost their races. Such
+   * a message counts as lost once another pending `receive` would have taken it.
+   */
   findLost(pending: { waitingSelectors(): readonly Selector[] }): void {
     if (this.#losers && this.#unusedMessage) {
       (this.#suspects ??= []).push({ message: this.#unusedMessage, losers: this.#losers });

@@ -58,7 +58,10 @@ export class ShardDrain {
     return this.#drainingCheckCount >= SHARD_DRAIN.checks;
   }
 
-  /** Whether jobs release their queue slots. Without another node, the slots would just cycle through the backlog. */
+  /**
+   * Whether blocked jobs release their queue slots. They do so only if the shard is moving to another node. Without
+   * another node, the next jobs would get the slots, be blocked too, and release them in turn.
+   */
   get freesSlots(): boolean {
     return this.isLong && this.#isMoving;
   }

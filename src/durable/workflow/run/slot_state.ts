@@ -15,8 +15,9 @@ import type { WorkState } from "../../queue/work.ts";
 import type { ReportWork } from "../journal/requests.ts";
 
 /**
- * A run's view of its `queue.concurrency` slot, and of its pass (a slot granted in memory only). `work` is undefined
- * without that option. It changes before the journal commits, so that no attempt starts meanwhile.
+ * A run's view of its `queue.concurrency` slot. `pass` is the state of the in-memory token that lets a pre-admitted job
+ * run. `work` is undefined if the queue has no `concurrency`. The run changes `work` as soon as it reports to the
+ * queue, without waiting for the commit, so that no attempt starts meanwhile.
  */
 export type SlotState =
   /** The run has no pass (in-memory queue slot), so only the stored state applies. */
@@ -69,7 +70,8 @@ export function holdsPreAdmissionToken({ pass }: SlotState): boolean {
 
 /**
  * Returns the report to send to the queue, if any. `need` is `StepRunner.workNeed`, or `"kept back"` if a shard drain
- * blocks the steps. A job that loses its slot to a drain, or loses its in-memory slot, gets the next free one.
+ * blocks the steps. The report asks for the next free slot (`goesFirst`) if the job has lost its slot while it still
+ * had work: to a drain, or because its pre-admission has ended.
  */
 export function workReportFor(
   { pass, work }: SlotState,

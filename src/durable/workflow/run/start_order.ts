@@ -28,7 +28,10 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
   readonly #shard: Shard;
   readonly #routes: OperationRoutes | undefined;
   readonly #chains: Map<string, StartChain> = new Map();
-  /** The kinds that need no ordering, according to their last reply. Their options may exist only on another node. */
+  /**
+   * The kinds whose starts need no ordering. A kind may be hosted only on other nodes, where this node cannot see its
+   * queue options. So this is learned from the reply to the kind's latest start.
+   */
   readonly #unorderedKinds: Set<string> = new Set();
 
   /** `routes` reach the other shards, if the store is shared. */
@@ -47,7 +50,8 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
       return this.#sendInOrder(`${kind} ${sender}`, undefined, () => this.#sendAndNoteOrdering(kind, send), target);
     }
     if (workflowsIn(this.#shard).get(kind)?.hostedWorkflow.admission.startReply !== "in order") return send();
-    // Preload the journal. Loaded journals handle starts in order and share an outbox, so they can share a commit.
+    // Load the journal before the start is sent. Journals that are already loaded handle their starts in the order of
+    // sending, and use the same outbox. So the next start need not wait for this one's commit.
     const loaded = this.#shard.actors.send(target, { type: "look" }).catch(ignore("The start fails in the same way"));
     return this.#sendInOrder(`${kind} ${sender}`, loaded, send, undefined);
   }

@@ -39,7 +39,8 @@ export function withHook(
     };
     try {
       await around(Object.assign(ctx, stepInfo), () => {
-        // Only a new attempt reuses the idempotency keys of its messages. A second `run()` would duplicate them.
+        // Refuse a second `run()` within one attempt. Its messages to actors would get new idempotency keys, and so
+        // take effect twice. Only a new attempt repeats the same keys.
         if (running !== undefined) {
           attempt.failWith(new HeldError(`steps.around has called run() twice for "${name}": throw to retry the step`));
           return running;
@@ -49,7 +50,8 @@ export function withHook(
         return running;
       });
     } catch (error) {
-      // A `Rejection` means that the step had no effect, so a step that has succeeded would never be undone.
+      // The hook must not turn a successful step into a `Rejection`. A rejected step is assumed to have had no effect,
+      // so its effect would never be undone. Put the workflow on hold in that case.
       if (asRejection(error) === undefined || !await running?.then(() => true, () => false)) throw error;
       throw new HeldError(
         `steps.around has rejected "${name}", which has succeeded: reject in the workflow instead`,

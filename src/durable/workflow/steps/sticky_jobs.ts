@@ -24,7 +24,10 @@ interface StickyJob {
 /** Remembers which workflows of a shard have run a step in this process, and have only waited briefly since. */
 export class StickyJobs {
   readonly #clock: Clock;
-  /** The jobs, ordered by their latest wait. A job with an exhausted budget stays, or it would get a new budget. */
+  /**
+   * The jobs, ordered by their latest wait. A job that has used up its waiting budget stays in the map, because it
+   * would otherwise get a new budget at its next wait.
+   */
   readonly #jobs: Map<string, StickyJob> = new Map();
 
   constructor(clock: Clock) {
@@ -39,7 +42,10 @@ export class StickyJobs {
     );
   }
 
-  /** Whether a job is resuming from its first wait. Only that gets priority, or polling jobs would starve new ones. */
+  /**
+   * Whether a job is resuming from its first wait. Only then does its next step get priority for a permit. If every
+   * wait gave priority, jobs that poll would starve new jobs.
+   */
   isOnFirstReturn(key: string): boolean {
     return this.#jobs.get(key)?.hasReturned === false;
   }
