@@ -126,7 +126,8 @@ export class EventReader {
     if (hasNoEvents && (this.#cursor?.at ?? NO_EVENT) === NO_EVENT) this.#moveTo(tail.end);
     const cursor = this.#cursor;
     const isTrusted = this.#verifiedSessionId === run;
-    // A cursor from another session is verified by its timestamp. Without one, only the owner can verify it.
+    // Read through the owner if the cache cannot serve the cursor. A cursor from another session is verified by the
+    // timestamp of its event, so one without a timestamp can be verified only by the owner.
     if (cursor === undefined || cursor.parts !== undefined || (cursor.at === NO_EVENT && !isTrusted)) {
       return this.#read();
     }
@@ -167,7 +168,8 @@ export class EventReader {
 
   #enterPage({ anchor, parts, segment, isReset, isTruncated = false }: Extract<CachedPage, { kind: "page" }>): void {
     const partsRead = this.#cursor?.parts;
-    // Without its start offset, the reader cannot tell whether it skips events that came after it had subscribed.
+    // If the start offset was lost, events that came after the reader subscribed may lie before this page. The reader
+    // cannot tell, so it gets a reset.
     const mayHaveMissed = this.#startOffset === "lost" && (this.#cursor === undefined || isReset) &&
       anchor.at !== NO_EVENT;
     this.#moveTo(anchor);

@@ -21,7 +21,9 @@ const SCANS_PER_LISTING = 4;
 /** The actors of one shard, or a copy of their ids. */
 type ListedActors = Pick<LoadedActors, "ids" | "isLoaded">;
 
-/** Some actors of one shard, sorted. They are of one kind, so their ids have the order of their keys. */
+/**
+ * A sorted batch of entity ids from one shard. All are of one kind, so the order of the ids is also that of their keys.
+ */
 interface SortedRun {
   readonly actors: ListedActors;
   readonly ids: readonly string[];

@@ -31,11 +31,14 @@ interface TimerGroup {
 export class TimerPermits {
   readonly #permits: Semaphore = new Semaphore(TIMERS_MAX);
   /**
-   * Each actor's group of timers that new ones can join. A group closes once one of its timers is handled, so that the
-   * permit is eventually returned.
+   * For each actor, the group that its next due timer can join. A group closes once one of its timers is handled,
+   * because an actor with a steady flow of timers would otherwise never return its permit.
    */
   readonly #openGroups: Map<string, TimerGroup> = new Map();
-  /** The actors that hold a permit now. Workflows are left out, because a backlog delays their timers on purpose. */
+  /**
+   * The actors that hold a permit now, for the warning about slow handlers. Workflows are left out, because a backlog
+   * delays their timers on purpose.
+   */
   readonly #holders: Set<string> = new Set();
   readonly #clock: Clock;
   #releasedInWindow = 0;

@@ -14,7 +14,10 @@ interface IndexEntry {
   entry: string | undefined;
   /** The values of the indexed fields. Undefined until a turn has computed them. */
   values: readonly unknown[] | undefined;
-  /** Whether the actor already had an unindexable value when loaded. Its turns still succeed, to allow a repair. */
+  /**
+   * Whether the actor already had a value that cannot be indexed when it was loaded. Such a value normally fails the
+   * turn, but this actor's turns succeed, so that a message can repair it.
+   */
   wasUnindexable: boolean;
 }
 

@@ -29,16 +29,17 @@ export class GuardedFill implements FillWatcher {
   }
 
   /**
-   * Names the actor as a possible cause of crashes until the first entry is stored. An actor that gets no entry is
-   * loaded again at each start, so any of the actors up to that entry may be the cause.
+   * Called before an actor is loaded. Until the first entry is stored, each loaded actor is named as a possible cause
+   * of the crashes. An actor that gets no entry is loaded again at each start, so any of them may be the cause.
    */
   loading(entityId: string): void {
     if (this.#storedCount === 0) this.#guard.resumesWith(`/${entityId}`);
   }
 
   /**
-   * Counts a stored backfill. A suspect scan stays guarded until it has passed as many actors as the crashed process
-   * was loading concurrently.
+   * Counts a stored backfill, and ends the crash guard once the scan has made progress. One backfill is normally
+   * enough. A suspect scan needs `BACKFILLS_MAX`, because the crashed process may have been loading that many actors
+   * concurrently.
    */
   stored(): void {
     this.#storedCount++;

@@ -50,7 +50,10 @@ export class IndexStore {
     );
   }
 
-  /** Whether stored indexes have missed no write: their stamp is from the previous epoch, with no import since. */
+  /**
+   * Whether the stored indexes have missed no write. That is so if the shard's previous owner has stamped them, in the
+   * epoch just before this owner's first, and no import has run since.
+   */
   isUpToDate({ epoch }: Stamp): boolean {
     return this.#importCountAtOpen === 0 && epoch === this.#firstEpoch - 1;
   }

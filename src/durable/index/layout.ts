@@ -24,7 +24,10 @@ export const STAMPS_COLLECTION = "~";
 /** The stored metadata of one index in a shard. */
 export interface IndexMetadata {
   readonly name: string;
-  /** The kind's version and the indexed fields and types, as JSON: all that entries depend on besides actor data. */
+  /**
+   * Everything besides an actor's data that determines its entry, as JSON: the kind's version, and the indexed fields
+   * and their types.
+   */
   readonly definition: string;
   isComplete: boolean;
   /** For each indexed field, the type tags of all values seen so far. */

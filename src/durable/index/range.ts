@@ -71,7 +71,7 @@ export class Bounds {
   readonly action: string;
   readonly #qualifiedIndexName: string;
   readonly #values: Map<BoundName, readonly IndexValue[]> = new Map();
-  /** The hash of the index from which each cursor comes. */
+  /** For each bound that is a cursor, the hash of the index that the cursor came from. */
   readonly #cursorIndexHashes: Map<BoundName, string> = new Map();
 
   /**

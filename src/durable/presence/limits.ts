@@ -5,10 +5,16 @@
 
 import type { Backoff } from "../../base/waiting/backoff.ts";
 
-/** How long a tab stays present after its gateway last reported it. A client detects a frozen gateway in 7.5 s. */
+/**
+ * How long a tab stays present after its gateway last reported it. That leaves time to reconnect, since a client
+ * detects a frozen gateway in 7.5 s.
+ */
 export const UNREPORTED_TAB_MS = 15_000;
 
-/** If a tab's expiry is noticed this late, the owner itself may have stalled and missed the gateway's reports. */
+/**
+ * If the owner notices a tab's expiry this late, the owner itself may have stalled and missed the gateway's reports.
+ * The expiry is then extended once.
+ */
 export const LATE_EXPIRY_MS = 1_000;
 
 /** How long a closed tab stays present, which allows for a page reload. */

@@ -25,7 +25,10 @@ import { PresentTabs, type Tab, type TabReport } from "./tabs.ts";
 export interface PresenceRecord {
   readonly handler: string;
   readonly tabs: readonly Tab[];
-  /** Whether the actor has had a state since the first tab arrived. If so, and it has none now, it was deleted. */
+  /**
+   * Whether the actor has had a stored state since the first tab arrived. If it has had one and has none now, it was
+   * deleted, and gets no notifications until it is created again.
+   */
   readonly hasExisted: boolean;
 }
 
@@ -55,7 +58,10 @@ export class PresenceNotifier {
   /** The JSON that was last delivered to the actor, or undefined if that is unknown. */
   #deliveredJson: string | undefined;
   readonly #rounds: RoundResults<true> = new RoundResults();
-  /** The loop's three waits: for the next change or expiry, between notifications, and after a failure. */
+  /**
+   * The three waits of the loop: `#idleDelay` until the next change or expiry, `#gapDelay` between two notifications,
+   * and `#backoffDelay` after a failure.
+   */
   #idleDelay: Delay;
   #gapDelay: Delay | undefined;
   #backoffDelay: Delay | undefined;
@@ -169,7 +175,8 @@ export class PresenceNotifier {
       const isHandlerRemoved = tabs.length === 0 && error instanceof UnhandledMessageError;
       if (isRejection(error) || isHandlerRemoved) return;
       this.#deliveredJson = undefined;
-      // Release the waiting calls: a broken presence handler or a held actor must not block their own replies.
+      // If the presence handler has failed, or the actor is held, count the round as done. The gateway delays a tab's
+      // calls until then, and a broken presence handler must not block those calls.
       if (!isUndelivered(error)) this.#rounds.end(true);
       throw error;
     }

@@ -57,7 +57,10 @@ interface TrackedTab {
 export class PresentTabs {
   #tracked: TrackedTab[];
 
-  /** Tabs that a previous owner has stored start with a full expiry period. */
+  /**
+   * `stored` has the tabs that the shard's previous owner has stored. Each starts with a full expiry period, so that
+   * its gateway has time to report it to this owner.
+   */
   constructor(stored: readonly Tab[], now: number) {
     this.#tracked = stored.map((tab) => trackTab(tab, now));
   }
@@ -79,7 +82,8 @@ export class PresentTabs {
       unmatched.delete(tracked.tab.id);
       const isOwn = tracked.tab.gateway === gateway;
       if (tab !== undefined) {
-        // A gateway may still list a connection that its client has replaced.
+        // A gateway may still list a connection that its client has replaced by one to another gateway. Ignore such a
+        // report if the tracked connection is newer and still open.
         if (isOwn || tracked.isClosed || tab.since >= tracked.tab.since) Object.assign(tracked, trackTab(tab, now));
       } else if (isOwn && !tracked.isClosed) {
         tracked.isClosed = true;

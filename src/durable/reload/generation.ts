@@ -78,7 +78,10 @@ export class Generation {
     return this.#closing;
   }
 
-  /** Whether the caller is an actor or projection of this generation. Delaying its calls would deadlock the close. */
+  /**
+   * Whether the current caller is an actor or a projection of this generation. A reload must not delay such a call,
+   * because closing the generation waits for the caller, which would deadlock.
+   */
   get isCalling(): boolean {
     return contextOwner()?.runtime === runtimeOf(this.core.system) || this.#inProjection?.getStore() === true;
   }

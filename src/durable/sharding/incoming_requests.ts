@@ -45,7 +45,8 @@ export class IncomingRequests {
       return { kind: "reply" };
     }
     const response = await kind.receiver.receive(shardOf(keyOf(request.stream), shards), request, call);
-    // A cancelled request gets no response, so its sender cannot learn that its tell was sent back.
+    // The sender has cancelled this request, so it gets no response, and cannot learn that its tell was not delivered.
+    // Log the loss here instead.
     if (response.kind === "moved" && request.type === "deliver" && request.isTell && call.signal.aborted) {
       logLostTell(reports, messageTaskOf(request.stream, request.message, "tell"), "aborted", call.signal.reason);
     }

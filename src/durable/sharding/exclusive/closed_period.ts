@@ -21,7 +21,8 @@ const KEY_PAGE_LENGTH = 16_384;
 const LARGE_STATE_SENDS_MAX = 5;
 
 /**
- * Whether a later period can still get the states. The states are `"outdated"` if their keys may have run without them.
+ * Whether a later period can still get the actors' states. The offer is `"done"` once the successor has all of them, or
+ * no host is left to take them. It is `"outdated"` if the keys may have run elsewhere without these states.
  */
 type StateOffer = "open" | "done" | "outdated";
 
@@ -43,7 +44,10 @@ export class ClosedPeriod {
   #nextKeyEnd: PromiseWithResolvers<void> | undefined;
   #stateOffer: StateOffer = "open";
   #successor: Successor | undefined;
-  /** How many entries of `#endedIds` the successor has acknowledged, and how often it was sent a large state since. */
+  /**
+   * How many entries of `#endedIds` the successor has acknowledged. `#largeStateSends` counts how often a large state
+   * was sent since the last acknowledgement.
+   */
   #acknowledgedCount = 0;
   #largeStateSends = 0;
 
@@ -90,7 +94,9 @@ export class ClosedPeriod {
   /** Responds to the request `"keys"`, which each later period sends first. */
   keys({ after, from }: PageRequest): PeriodResponses["keys"] {
     if (this.#successor === undefined && this.#stateOffer === "open") {
-      // The states are outdated if the next period takes none, or if the keys may have run under a claim in between.
+      // The first period to ask becomes the successor, with two exceptions: it lacks the option `handover`, or the
+      // shard was used under another claim in between. In both cases the keys run without these states, which makes
+      // them outdated.
       if (from === undefined || from.previousEpoch !== this.#options.epoch) this.endOffer("outdated");
       else this.#successor = from;
     }

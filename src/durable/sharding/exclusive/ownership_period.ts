@@ -30,8 +30,8 @@ import type { PeriodPeers } from "./period_peers.ts";
 const DRAIN_GRACE_MS = 25_000;
 
 /**
- * How many declined offers of the states end the wait. They are `PERIOD_POLL_MS` apart, so that gossip has time to
- * announce a new host.
+ * How many times the states may be declined in a row before they are dropped. The offers are `PERIOD_POLL_MS` apart, so
+ * that gossip has time to announce a new host.
  */
 const DECLINED_OFFERS_MAX = 6;
 
@@ -118,9 +118,12 @@ export class OwnershipPeriod {
   }
 
   /**
-   * Resolves when the claim in a store may be released: immediately if all other hosts respond and wait for single
-   * keys, and otherwise when the actors have ended. A wait for whole shards stalls actors that ask each other, but
-   * nothing else holds back a host that lacks the option.
+   * Resolves when this period's claim in the store may be released.
+   *
+   * A next owner with the option `exclusive` waits for each key's previous actor itself. So if all other hosts reply
+   * and have that option, the claim is released immediately. Otherwise it is kept until the actors have ended, because
+   * only the claim holds back a host without the option. That is the fallback, since waiting for a whole shard stalls
+   * actors that ask each other.
    */
   async releasable(): Promise<void> {
     const { peers, stored, hosting, members } = this.#options;
@@ -170,7 +173,8 @@ export class OwnershipPeriod {
         if (state !== undefined) this.#states?.add(entityId, state);
         locked.delete(entityId);
         locks.release(entityId, holder);
-        // The actor starts without a message, so that its timers run. If it cannot, its state moves on as it is.
+        // Start the actor now, without a message, so that its timers run. If this period has closed meanwhile, no actor
+        // starts, and the state is handed on unchanged.
         if (state !== undefined) this.actors.findUnlessClosed(entityId);
       }
     }
@@ -198,7 +202,8 @@ export class OwnershipPeriod {
       // The poll is not awaited, so that a silent member does not prolong the offer.
       if (node === undefined) this.#stopOfferingStatesIfLastHost(closed);
       const request = { about: "states", term: this.ref, hasHeir: closed.successor !== undefined } as const;
-      // An acceptance does not count as progress of `close()`, because that node may never be able to open the shard.
+      // A node that wants the states does not count as progress for the deadline of `close()`, because that node may
+      // never be able to open the shard.
       const isWanted = node !== undefined &&
         await Promise.race([closed.offerEnded, members.askUntilReplied(node, request)]);
       declinedOffers = isWanted ? 0 : declinedOffers + 1;
@@ -216,7 +221,10 @@ export class OwnershipPeriod {
     } else states.close("no node with the option handover has taken it, or its shard has run without it");
   }
 
-  /** Asks the members whether all hosts are closing, because gossip may not have brought news of a new one yet. */
+  /**
+   * Stops offering the states if every host is closing. It polls the members, because gossip may not have announced a
+   * new host yet.
+   */
   async #stopOfferingStatesIfLastHost(closed: ClosedPeriod): Promise<void> {
     const poll = await this.#options.members.pollOwnership();
     const isLast = poll.kind === "complete" && !poll.hosts.values().some(({ isOffered }) => isOffered);

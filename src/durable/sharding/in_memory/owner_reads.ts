@@ -16,7 +16,10 @@ export interface OwnerRead {
 
 /** Reads the owners of one kind's shards, one read at a time. */
 export class OwnerReads {
-  /** How many reads have started. A read with a higher number shows the store as it is now, or later. */
+  /**
+   * How many reads have started. A read whose number is higher than this count starts later, so its result is not
+   * stale.
+   */
   startedCount = 0;
   readonly #store: SharedStore;
   readonly #kind: string;
@@ -28,7 +31,10 @@ export class OwnerReads {
     this.#kind = kind;
   }
 
-  /** Returns a read with a higher number. An earlier read could miss a claim that the caller already knows of. */
+  /**
+   * Returns a read whose number is higher than `number`, and schedules one if necessary. An earlier read could miss a
+   * claim that the caller already knows of.
+   */
   after(number: number): OwnerRead {
     if (this.#latestRead === undefined || this.#latestRead.number <= number) {
       const claimed = Promise.allSettled([this.#latestRead?.claimed]).then(() => this.#read());

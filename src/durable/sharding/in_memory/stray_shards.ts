@@ -16,10 +16,16 @@ import { LOGGED_CHARS_MAX } from "../../../base/limits.ts";
 import type { OwnShards } from "../placement/own_shards.ts";
 import type { Peers } from "../protocol/peers.ts";
 
-/** How long a stray shard stays open after its last request, in case the sender's view proves right. */
+/**
+ * How long a stray shard stays open after its last request. The sender may have known of a change of the hosts that is
+ * about to reach this node.
+ */
 const STRAY_IDLE_MS = 5_000;
 
-/** How long after its last request a stray shard may finish its work. A drain would abandon a long call. */
+/**
+ * How long after its last request a stray shard stays open for unfinished work. Giving it up earlier would drain its
+ * actors, which abandons a long call.
+ */
 const STRAY_WORK_MAX_MS = 60_000;
 
 /**

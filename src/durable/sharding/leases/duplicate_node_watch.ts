@@ -39,16 +39,17 @@ export class DuplicateNodeWatch {
   }
 
   /**
-   * How many times a duplicate process has stopped. Each may have claimed shards that this process still counts as its
-   * own.
+   * How many times a duplicate process has stopped. Each of them may have claimed shards that this process still counts
+   * as its own, so the reconciler checks the store whenever this count grows.
    */
   get ended(): number {
     return this.#endedCount;
   }
 
   /**
-   * Holds the semaphore for steps that are suspected of causing crashes, for as long as a duplicate process exists. A
-   * step that the duplicate keeps interrupting then waits, instead of being rerun and blamed for crashes.
+   * Occupies the quarantine for as long as a duplicate process exists. The quarantine is the semaphore for steps that
+   * are suspected of crashing the process. A step that the duplicate keeps interrupting looks like such a step, so it
+   * then waits, instead of being rerun and blamed for further crashes.
    */
   guard(quarantine: Semaphore): void {
     if (this.#quarantine !== undefined) return;
@@ -56,7 +57,10 @@ export class DuplicateNodeWatch {
     this.#occupyQuarantine();
   }
 
-  /** Processes a heartbeat's reply. Pass undefined if there was none, since the heartbeat may still be stored. */
+  /**
+   * Processes the reply to a heartbeat. Pass undefined if no reply came: the store may still have recorded that
+   * heartbeat, and it must not be mistaken for one of another process.
+   */
   recordHeartbeat(lease: Lease | undefined): void {
     const previous = this.#previousLease;
     this.#previousLease = lease;

@@ -75,7 +75,10 @@ export class Heartbeat {
     return this.#liveNodes;
   }
 
-  /** Whether another node may have a lease. During a store outage, that includes members that joined meanwhile. */
+  /**
+   * Whether another node may have a lease. While this node's own lease is expired, as in a store outage, its list of
+   * live nodes is stale, so members that have joined since then count too.
+   */
   mayHaveLease(node: string): boolean {
     return this.#liveNodes.has(node) || (this.isLeaseExpired && !this.#unlistedMembers.has(node));
   }
@@ -116,7 +119,10 @@ export class Heartbeat {
     return this.#outage !== undefined || this.isLeaseExpiring;
   }
 
-  /** See `AfterOutage` in `host/delivery_retries.ts`. */
+  /**
+   * During a store outage, registers a listener for its end, and returns a function that removes the listener. Returns
+   * undefined if there is no outage. See `AfterOutage` in `host/delivery_retries.ts`.
+   */
   afterOutage(listener: () => void): (() => void) | undefined {
     if (!this.isFailing) return undefined;
     this.#outageListeners.add(listener);
@@ -207,13 +213,14 @@ export class Heartbeat {
     const startedAt = this.#clock.now();
     const members = this.#unlistedMembers.members();
     try {
-      // If requests reach the store but replies are lost, heartbeats would renew the lease of a node that cannot work.
-      // So a read must succeed first.
+      // After the lease has expired, a read must succeed before the next renewal. If requests reach the store but
+      // replies are lost, heartbeats alone would keep renewing the lease of a node that cannot work.
       if (this.isLeaseExpired) await this.#store.owned([]);
       this.#recordRenewal(await this.#store.renewLease(this.#node), startedAt, members);
       this.#reportLostCommits();
       if (this.#outage !== undefined) this.#recordRecovery();
-      // A reply that was delayed by the outage may be too old to renew the lease.
+      // Notify the listeners only if the outage is really over. A reply that the outage has delayed may be too old to
+      // renew the lease.
       if (!this.isFailing) this.#notifyOutageListeners();
     } catch (error) {
       this.duplicates.recordHeartbeat(undefined);

@@ -84,7 +84,10 @@ export class OutageGrace {
     if (response.kind === "reply" && response.value === true) this.#promisesReceived.set(node, until);
   }
 
-  /** The nodes that could claim this node's shards. Empty without a cluster, where the store reveals a takeover. */
+  /**
+   * The nodes that could claim this node's shards. A process without a cluster cannot ask other processes, so its list
+   * is empty, and it learns of a takeover from the store.
+   */
   #competitors(): readonly string[] {
     const peers = this.#peers;
     if (peers.isAlone) return [];

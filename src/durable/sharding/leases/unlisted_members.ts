@@ -18,7 +18,10 @@ export class UnlistedMembers {
     this.#peers = peers;
   }
 
-  /** Returns the current members. Call it before the heartbeat, whose reply says nothing about later joiners. */
+  /**
+   * Returns the current members. Call it before sending a heartbeat: a member that joins later may be missing from the
+   * reply although it has a lease.
+   */
   members(): MemberUids {
     return new Map(this.#peers.members().map((node) => [node, this.#peers.runOf?.(node)]));
   }

@@ -33,8 +33,9 @@ export class ShardFence {
   }
 
   /**
-   * Drops shards after the store may have lost commits. Even a shard whose own commits survived may depend on lost
-   * ones, such as the one that handled its tell. Once claimed again, a shard reloads everything from the store.
+   * Drops the shards whose claims are affected, after the store may have lost commits. Even a shard whose own commits
+   * survived may depend on lost ones, such as the commit in which another shard handled its tell. Once it is claimed
+   * again, a shard reloads everything from the store.
    */
   loseAll(isAffected: (claim: Claim) => boolean): void {
     let error: ShardLostError | undefined;
@@ -48,7 +49,10 @@ export class ShardFence {
     }
   }
 
-  /** Aborts async handlers once other nodes may claim their shards. They would otherwise run until their commit. */
+  /**
+   * Aborts the running async handlers once other nodes may claim their shards. A handler would otherwise notice the
+   * loss only at its commit, and could overlap with the next owner's.
+   */
   abortHandlers(): void {
     const { context: { clock }, kinds, stored } = this.#options;
     if (!stored!.grace.isExposed) return this.#unprotectedSince = undefined;

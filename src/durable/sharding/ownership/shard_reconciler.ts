@@ -37,7 +37,7 @@ export class ShardReconciler {
   #isReconciling = false;
   /** The store's timeline in the previous round, to detect a database restart or failover. */
   #timeline = "";
-  /** How many processes with this node's id had ended when the shards were last compared with the store. */
+  /** The value of `DuplicateNodeWatch.ended` when the shards were last compared with the store. */
   #duplicatesEnded = 0;
 
   constructor(options: BalancerOptions, isLeaving: () => boolean) {
@@ -85,8 +85,9 @@ export class ShardReconciler {
     const snapshots = [...kinds].map(([name, kind]) => {
       return { name, kind, local: new Map(kind.own.indexes.map((index) => [index, kind.own.get(index)])) };
     });
-    // Also look for shards of built-in kinds, which must keep running after the node that first hosted them has left.
-    // Most are needed only with workflows, but inbox forwarders also serve actors.
+    // Also ask for the shards of built-in kinds that are not hosted here, because they must keep running after the node
+    // that first hosted them has left. Most built-in kinds are needed only if workflows are hosted, but the inbox
+    // forwarders also serve actors.
     const hasWorkflows = hosted.values().some(isHostedWorkflow);
     const hasInbox = store.inbox !== undefined && hosted.size > 0;
     const unhostedBuiltIns = builtIns.missing.filter((name) => name === INBOX_KIND ? hasInbox : hasWorkflows);
@@ -122,7 +123,8 @@ export class ShardReconciler {
     liveNodes: ReadonlySet<string>,
   ): void {
     const { peers } = this.#options;
-    // A process without a cluster takes all shards, so that its predecessor keeps none.
+    // A process without a cluster claims every shard, even one that the store does not list, so that a process that it
+    // replaces keeps none.
     const wanted = peers.isAlone
       ? assignedNodes.map((owner, index) => ({ kind: name, index, epoch: 0, owner, version: 0 }))
       : rows;

@@ -12,7 +12,9 @@ import { CACHED_TELL_IDS_MAX } from "../limits.ts";
 /**
  * Checks whether a tell to this shard is still unhandled. A tell is redelivered after a timeout or a shard move. The
  * commit would detect the duplicate, but only after the handler's side effects. So this class first reads the sender's
- * outbox, where a tell stays until it is handled. Only this shard can handle its tells, so a page can be cached.
+ * outbox, where a tell stays until it is handled.
+ *
+ * The ids of a whole page are cached. They cannot become stale unnoticed, because only this shard handles its tells.
  */
 export class UnhandledTells implements TellLookup {
   readonly #store: SharedStore;

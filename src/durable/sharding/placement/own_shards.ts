@@ -81,7 +81,10 @@ export interface OwnShardsOptions {
   readonly claim: (index: number, options?: TakeOptions) => Promise<LocalShard | OwnedElsewhere>;
   /** Called when a shard was claimed, moved or lost, or a claim failed. `elsewhere` names any other owner. */
   readonly settled: (index: number, elsewhere: OwnedElsewhere | undefined) => void;
-  /** Called when new messages to a shard no longer have to wait for those that its previous owner forwards. */
+  /**
+   * Called when new messages to a shard may be delivered again, because its previous owner has finished forwarding
+   * older ones, or the wait for that has timed out.
+   */
   readonly unblocked: (index: number) => void;
 }
 
@@ -203,7 +206,10 @@ export class OwnShards {
     return this.#expectedForwarding.get(index);
   }
 
-  /** Pending while a lost or released shard forwards its messages. Later messages wait, to preserve their order. */
+  /**
+   * Returns a promise for the end of forwarding, if a lost or released shard is still forwarding its messages. Later
+   * messages wait for it, so that they do not overtake the forwarded ones.
+   */
   forwarding(index: number): Promise<unknown> | undefined {
     return this.#forwarding.get(index);
   }
@@ -247,7 +253,8 @@ export class OwnShards {
     leaving?: LocalShard,
   ): Promise<LocalShard | OwnedElsewhere> {
     const settle = (result: LocalShard | OwnedElsewhere): LocalShard | OwnedElsewhere => {
-      // The shard was lost during its move, and may have been claimed again since.
+      // Ignore the result if the state has been replaced: the shard was lost during its move, and may have been claimed
+      // again since.
       if (this.#states.get(index) !== state) return result;
       // A claimed shard may already be closed, if it was lost while it was opening.
       if (result.isOpen) this.#states.set(index, { kind: "open", shard: result });

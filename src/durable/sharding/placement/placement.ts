@@ -26,7 +26,8 @@ export function assignByVersion(
 ): readonly string[] {
   const newest = Math.max(...hosts.values());
   const assignmentsByVersion = new Map<number, readonly string[]>();
-  // Older nodes ignore versions and compute this basic assignment, so keep it wherever the host is new enough.
+  // Start from the assignment that ignores versions, which is the one that older nodes compute. Keep it wherever the
+  // host is new enough, so that old and new nodes agree on as many shards as possible.
   return assignShards(kind, versions.length, [...hosts.keys()]).map((assigned, index) => {
     const needed = Math.min(versions[index]!, newest);
     if (hosts.get(assigned)! >= needed) return assigned;
@@ -109,8 +110,8 @@ export function shardsToTake(
   },
 ): readonly OrphanedShard[] {
   return owned.flatMap(({ index, epoch, owner }): OrphanedShard[] => {
-    // The store still lists this node as the owner after a restart or a failed release. No other node can claim the
-    // shard while this one is alive, so claim it here and move it later.
+    // After a restart or a failed release, the store still lists this node as the owner. No other node can claim the
+    // shard while this one is alive, so claim it here even if it is assigned elsewhere, and move it later.
     if (owner === self) return [{ index }];
     if (assignedNodes[index] !== self) return [];
     if (owner === undefined || !liveNodes.has(owner)) return [{ index }];

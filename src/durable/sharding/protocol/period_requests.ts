@@ -34,7 +34,10 @@ export interface PeriodRef {
 
 /** A later ownership period that asks for the states of a closed period. */
 export interface Successor extends PeriodRef {
-  /** With a store, the epoch of the last claim before its own under which the shard may have run. */
+  /**
+   * With a store, the latest earlier epoch in which the shard may have had actors. The closed period's states are
+   * current only if that is its own epoch.
+   */
   readonly previousEpoch?: number | undefined;
 }
 

@@ -1,11 +1,15 @@
 /**
- * Finds the tells that would deadlock a move. An in-memory shard moves only when its actors have drained, and a
- * tell to that shard waits for the move. So an actor must not wait for its own shard, nor shards of a node in a cycle.
+ * Finds the tells that would deadlock a shard move. An in-memory shard moves only when its actors have drained, and a
+ * tell to that shard waits for the move. So the move never ends if an actor awaits a tell to its own shard, or if
+ * several shards of this node await tells to each other in a cycle. The sender of such a tell is released: it continues
+ * as if the tell had been sent.
  *
- * All other tells keep waiting: that slows their senders down, and keeps them ahead of those of the key's next actor.
+ * The senders of all other tells keep waiting. That slows them down, and keeps their tells ahead of those that the
+ * key's next actor sends.
  *
  * A move cannot see whether a handler awaits its tell. So one long handler that sends tells without awaiting them can
  * look like a part of a cycle.
+ *
  * @module
  */
 
@@ -49,7 +53,10 @@ export class MoveWaits {
     this.#localShard = localShard;
   }
 
-  /** Records that `sender` waits for the shard of `entityId`, unless that shard cannot move before `sender` goes on. */
+  /**
+   * Records that `sender` waits for the move of the shard of `entityId`. Returns `"deadlock"`, and records nothing, if
+   * that move is itself waiting for `sender`.
+   */
   addWait(sender: Cell, entityId: string): "waits" | "deadlock" {
     const target = this.#localShard(entityId);
     if (!(target instanceof InMemoryShard && target.actors.isClosed)) return "waits";

@@ -17,7 +17,8 @@ export function shardsToLend(loads: ReadonlyMap<number, ShardLoad>, capacity: nu
   const lent: number[] = [];
   for (const [index, load] of overdue) {
     if (capacity <= 0) break;
-    // Keep shards with started jobs, and those with held workflows, which each new owner would report again.
+    // Do not lend a shard whose jobs have started here. Also keep one with held workflows, because each new owner would
+    // report them again.
     if (isTiedToWorker(load) || load.hasHeldCode()) continue;
     lent.push(index);
     capacity -= load.waitingSteps;
@@ -25,12 +26,18 @@ export function shardsToLend(loads: ReadonlyMap<number, ShardLoad>, capacity: nu
   return lent;
 }
 
-/** Whether a job has started on this node. Its shard may then move only to a node that joined after it arrived. */
+/**
+ * Whether a job of the shard has started on this node. Such a shard may move only to a node that has joined since this
+ * node claimed it, because an earlier host may run older code.
+ */
 export function isTiedToWorker(load: ShardLoad): boolean {
   return load.hasStickyJobs() || load.hasBegunWork();
 }
 
-/** Whether a borrowed shard is idle enough to return. Held workflows may go: the other node's code may run them. */
+/**
+ * Whether a borrowed shard is idle enough to return to its assigned node. Held workflows do not keep it here, because
+ * the other node's code may be able to run them.
+ */
 export function mayReturn(load: ShardLoad): boolean {
   return !load.isLoading && load.waitingSteps === 0 && !load.hasBegunWork();
 }
@@ -40,9 +47,13 @@ function totalWaitMs({ waitingSteps, waitedMs }: ShardLoad): number {
 }
 
 /**
- * Whether a shard's steps have waited long enough for a move. A worker that has long been full is likely to stay full,
- * so the steps count as waiting since then, unless slow commits make the move costly. A long history is costly to
- * replay, so its shard always waits the whole time, and also for the poll that an idle borrower skips.
+ * Whether a shard's steps have waited long enough to be worth a move; see `LOAN_WAIT`.
+ *
+ * A worker that has long had no free permit is likely to stay full, so its steps are overdue even if they have only
+ * just begun to wait. The slower the commits, the longer it must have been full, because a move then costs more.
+ *
+ * A shard with a long history is costly to replay. Its steps must always wait the whole time, plus one poll interval,
+ * which an idle borrower would otherwise skip.
  */
 function isOverdue(load: ShardLoad): boolean {
   if (load.isLoading || load.waitingSteps === 0) return false;

@@ -53,7 +53,10 @@ export class ShardLoans {
   readonly #offeredAt: Map<string, number> = new Map();
   /** The nodes that have offered work to this node, oldest offer first. */
   readonly #lenders: Set<string> = new Set();
-  /** The borrowed work that is expected. It has arrived once the total of permit requests reaches `requests`. */
+  /**
+   * The borrowed work that is still on its way. This node borrows no more until `permits.requests` has reached
+   * `requests`, which shows that the steps have arrived, or until the time `until`.
+   */
   #expectedWork = { until: -Infinity, requests: 0 };
   /** The free capacity at the previous poll. One sample would mistake the gap between two steps for idleness. */
   #previousCapacity = 0;
@@ -93,8 +96,8 @@ export class ShardLoans {
   }
 
   /**
-   * Polls for new work. If no attempt has begun or ended here for a whole interval, it polls immediately, because a
-   * poll one interval ago would have seen the same free capacity.
+   * Polls for new work. Borrowing normally needs free capacity at two polls in a row. If no attempt has begun or ended
+   * here for a whole interval, the first poll would have seen the same capacity, so this method polls immediately.
    */
   #pollForNewWork(): void {
     const { clock, permits } = this.#options;
@@ -126,7 +129,10 @@ export class ShardLoans {
     }
   }
 
-  /** Advises more shards if long jobs keep others from being lent, in a fleet so large that this is common. */
+  /**
+   * Recommends more shards if a waiting job cannot be lent because a long job of its shard is running, and there are so
+   * many workers per shard that this is common.
+   */
   #warnOfFewShards(): void {
     const { kind, shards, clock, permits, partners, loads } = this.#options;
     const workers = partners().length + 1;
