@@ -6,7 +6,7 @@ import { entity } from "@cinema/cinema/durable";
 import { RETAINED_REPLY_LIMITS } from "../../../../../src/durable/sharding/limits.ts";
 import type { PeerResponse } from "../../../../../src/durable/sharding/protocol/peer_response.ts";
 import type { RunOptions } from "../../../../../src/durable/sharding/routing/shard_task.ts";
-import { ReceivedCalls } from "../../../../../src/durable/sharding/routing/taken_calls.ts";
+import { ReceivedCalls } from "../../../../../src/durable/sharding/routing/received_calls.ts";
 import { ignore } from "../../../../../src/base/waiting/ignore.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { test } from "../../../../support/pure.ts";
