@@ -9,7 +9,12 @@
 import { DatabaseSync, type SQLInputValue } from "node:sqlite";
 import { Actor, ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, SqliteStore } from "@cinema/cinema/durable";
-import { NUMBERS, SETTINGS, type Statement, STATEMENTS } from "../../src/durable/store/sqlite/statements.ts";
+import {
+  CONNECTION_PRAGMAS,
+  type Statement,
+  STATEMENT_NUMBERS,
+  STATEMENTS,
+} from "../../src/durable/store/sqlite/statements.ts";
 import { compare, expectHandled, isSmoke, times } from "../support/compare.ts";
 import { summarize } from "../support/summary.ts";
 
@@ -104,7 +109,7 @@ async function begin(): Promise<void> {
 }
 
 const database = new DatabaseSync(`${folder}/raw.db`);
-for (const sql of ["pragma synchronous = full", ...SETTINGS]) database.exec(sql);
+for (const sql of ["pragma synchronous = full", ...CONNECTION_PRAGMAS]) database.exec(sql);
 const [epoch, claim, before] = Object.values(database.prepare("select epoch, claim, position from shard").get()!);
 const statements = STATEMENTS.map((sql) => database.prepare(sql));
 globalThis.addEventListener("unload", () => {
@@ -114,7 +119,7 @@ globalThis.addEventListener("unload", () => {
 let written = Number(before);
 
 function run(name: Statement, ...parameters: SQLInputValue[]): void {
-  statements[NUMBERS[name]]!.run(...parameters);
+  statements[STATEMENT_NUMBERS[name]]!.run(...parameters);
 }
 
 /** Writes rows as SQLite does it by itself, so many in a commit. */

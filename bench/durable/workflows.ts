@@ -9,7 +9,12 @@ import { DatabaseSync } from "node:sqlite";
 import { ActorSystem, type Clock, type ClockTimer, systemClock } from "@cinema/cinema";
 import { Entities, SqliteStore, type Workflow, workflow, type WorkflowCode } from "@cinema/cinema/durable";
 import { migrationFrom } from "../../src/durable/store/sqlite/formats.ts";
-import { NUMBERS, SETTINGS, type Statement, STATEMENTS } from "../../src/durable/store/sqlite/statements.ts";
+import {
+  CONNECTION_PRAGMAS,
+  type Statement,
+  STATEMENT_NUMBERS,
+  STATEMENTS,
+} from "../../src/durable/store/sqlite/statements.ts";
 import { type Prepared, prepareRows } from "../../src/durable/store/sqlite/worker/pages.ts";
 import { compare, expectHandled, isSmoke, times } from "../support/compare.ts";
 import { median } from "../support/median.ts";
@@ -27,12 +32,12 @@ const folder = await Deno.makeTempDir();
 // ---------------------------------------------------------------------------------------------------------- the floor
 
 const database = new DatabaseSync(`${folder}/raw.db`);
-for (const sql of [...migrationFrom(0), "pragma synchronous = full", ...SETTINGS]) database.exec(sql);
+for (const sql of [...migrationFrom(0), "pragma synchronous = full", ...CONNECTION_PRAGMAS]) database.exec(sql);
 const statements = STATEMENTS.map((sql) => prepareRows(database, sql));
 let [rows, commits, runs] = [0, 0, 0];
 
 function statement(name: Statement): Prepared {
-  return statements[NUMBERS[name]]!;
+  return statements[STATEMENT_NUMBERS[name]]!;
 }
 
 function commit(write: () => void): void {

@@ -10,8 +10,8 @@
 import { assertEquals } from "@std/assert";
 import { PostgresStore, SqliteStore } from "@cinema/cinema/durable";
 import { PAGE_LENGTH } from "../../src/durable/common/limits.ts";
-import { ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX } from "../../src/durable/collection/limits.ts";
-import { encodeKey, END } from "../../src/durable/store/row_keys.ts";
+import { ROWS_PER_TURN_MAX, TURN_ROWS_LENGTH_MAX } from "../../src/durable/collection/limits.ts";
+import { AFTER_ALL_KEYS, encodeKey } from "../../src/durable/store/row_keys.ts";
 import type { ExclusiveStore } from "../../src/durable/store/store.ts";
 import { engineOf, sharedStoreOf, turn, Writer } from "../src/durable/engines.ts";
 import { rowsTurn } from "../src/durable/store/row_rules.ts";
@@ -30,7 +30,7 @@ async function timed(what: string, act: () => Promise<unknown>): Promise<void> {
 }
 
 function textOf(rows: number): string {
-  return JSON.stringify("x".repeat(ROWS_LENGTH_MAX / rows - encodeKey(0).length - 2));
+  return JSON.stringify("x".repeat(TURN_ROWS_LENGTH_MAX / rows - encodeKey(0).length - 2));
 }
 
 let size = 0;
@@ -50,7 +50,12 @@ async function fill(engine: ExclusiveStore): Promise<void> {
 
 async function checkAndDelete(name: string, engine: ExclusiveStore): Promise<void> {
   assertEquals(await engine.collections("k/a"), [{ name: "x", size }]);
-  const [last] = await engine.rowsIn("k/a", "x", { low: "", high: END, isReverse: true, limit: 1 }, PAGE_LENGTH);
+  const [last] = await engine.rowsIn(
+    "k/a",
+    "x",
+    { low: "", high: AFTER_ALL_KEYS, isReverse: true, limit: 1 },
+    PAGE_LENGTH,
+  );
   assertEquals([last?.key, last?.text === textOf(TURNS[1][1])], [encodeKey(size - 1), true]);
   const writer = await Writer.of(engine);
   await timed(`${name}: deletion`, () => writer.write(turn("k/a", { isDeleted: true })));

@@ -2,7 +2,7 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { LEASE_MS, PAGE_LENGTH, PAGE_ROWS } from "../../src/durable/common/limits.ts";
-import { encodeKey, END } from "../../src/durable/store/row_keys.ts";
+import { AFTER_ALL_KEYS, encodeKey } from "../../src/durable/store/row_keys.ts";
 import { batch, state, turn, Writer } from "../src/durable/engines.ts";
 import { assertKeepsRows } from "../src/durable/store/exports.ts";
 import { rowsTurn } from "../src/durable/store/row_rules.ts";
@@ -23,7 +23,7 @@ Deno.test("Large rows are read in pages, and housekeeping removes all detached r
       rowsTurn("k/b", "kept", rows(2, "1")),
       rowsTurn("k/a", "large", rows(6, large)),
     );
-    const span = { low: "", high: END, isReverse: true, limit: PAGE_ROWS };
+    const span = { low: "", high: AFTER_ALL_KEYS, isReverse: true, limit: PAGE_ROWS };
     const page = await writer.engine.rowsIn("k/a", "large", span, PAGE_LENGTH);
     assertEquals(page.map(({ key, text }) => [key, text === large]), [[encodeKey(5), true], [encodeKey(4), true]]);
     assertEquals(await writer.engine.rowsAt("k/a", "large", [4, 5, 6].map(encodeKey), PAGE_LENGTH), page.toReversed());

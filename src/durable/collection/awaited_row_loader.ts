@@ -7,7 +7,7 @@ import { sizeIn } from "../store/rows.ts";
 import { RowCache } from "./row_cache.ts";
 import { RowLoader, type RowSource } from "./row_loader.ts";
 import type { RowCaches } from "./row_caches.ts";
-import { type CacheMiss, type InvocationRows, tooManyReads } from "./invocation_rows.ts";
+import { type CacheMiss, type InvocationRows, tooManyReadsError } from "./invocation_rows.ts";
 
 /**
  * Loads the uncached rows that one async turn reads. The caller must call `end`. The handler may wait indefinitely
@@ -19,7 +19,7 @@ export class AwaitedRowLoader {
   readonly #loader: RowLoader;
   /** The number of loaded characters that are currently charged to the `RowBudget`. */
   #chargedLength = 0;
-  #isOver = false;
+  #hasTurnEnded = false;
 
   constructor(source: RowSource, entityId: string) {
     this.#source = source;
@@ -31,7 +31,7 @@ export class AwaitedRowLoader {
   async load(misses: readonly CacheMiss[], run: InvocationRows, cache: RowCaches): Promise<RangeError | undefined> {
     try {
       for (const [name, missesOfName] of Map.groupBy(misses, ({ name }) => name)) {
-        if (this.#loader.isExhausted) return tooManyReads(name);
+        if (this.#loader.isExhausted) return tooManyReadsError(name);
         await this.#loadCollection(missesOfName, run, cache.get(name));
       }
       return undefined;
@@ -43,32 +43,32 @@ export class AwaitedRowLoader {
 
   /** Releases the turn's share of the memory budget. A load in flight stops before its next page. */
   end(): void {
-    this.#isOver = true;
+    this.#hasTurnEnded = true;
     this.#source.rowBudget.release(this, this.#chargedLength);
   }
 
-  async #loadCollection(misses: readonly CacheMiss[], run: InvocationRows, known: RowCache): Promise<void> {
+  async #loadCollection(misses: readonly CacheMiss[], run: InvocationRows, rowCache: RowCache): Promise<void> {
     const first = misses[0]!;
     const keys = misses.flatMap(({ asked, keys = [] }) => asked === "size" ? [] : keys);
-    await this.#loader.load({ name: first.name, asked: keys, keys, reads: 0, rows: 0 }, known);
-    for (const miss of misses) if (miss.span !== undefined) await this.#loader.load(miss, known);
-    const count = misses.find(({ asked }) => asked === "size");
-    if (count === undefined) return;
-    if (count.needsSize) known.size = sizeIn(await this.#source.store.collections(this.#entityId), count.name);
+    await this.#loader.load({ name: first.name, asked: keys, keys, reads: 0, rows: 0 }, rowCache);
+    for (const miss of misses) if (miss.span !== undefined) await this.#loader.load(miss, rowCache);
+    const sizeMiss = misses.find(({ asked }) => asked === "size");
+    if (sizeMiss === undefined) return;
+    if (sizeMiss.needsSize) rowCache.size = sizeIn(await this.#source.store.collections(this.#entityId), sizeMiss.name);
     // The cache holds the turn's own writes to these keys, so load their stored rows into a temporary cache.
     const stored = new RowCache(undefined);
-    await this.#loader.load(count, stored);
-    run.correctSize(count.name, stored);
+    await this.#loader.load(sizeMiss, stored);
+    run.correctSize(sizeMiss.name, stored);
   }
 
   #waitForBudget(): Promise<void> | undefined {
-    if (this.#isOver) throw new Error("The turn has ended before this load");
+    if (this.#hasTurnEnded) throw new Error("The turn has ended before this load");
     this.#chargeBudget();
     return this.#source.rowBudget.waitForCapacity(this);
   }
 
   #chargeBudget(): void {
-    if (this.#isOver) return;
+    if (this.#hasTurnEnded) return;
     this.#source.rowBudget.hold(this.#loader.length - this.#chargedLength);
     this.#chargedLength = this.#loader.length;
   }

@@ -10,22 +10,22 @@ export const ROWS_PER_READ_MAX = 10_000;
 export const ROWS_PER_TURN_MAX = 100_000;
 
 /** The maximum characters of keys and values that one turn may write, and likewise read. All stay in memory. */
-export const ROWS_LENGTH_MAX = 33_554_432;
+export const TURN_ROWS_LENGTH_MAX = 33_554_432;
 
 /** The maximum number of times that one turn may load rows. Reaching it takes about a second. */
-export const LOADS_MAX = 1_000;
+export const ROW_LOADS_PER_TURN_MAX = 1_000;
 
 /** The maximum rows read by all discarded invocations of one turn's handler. Reaching it takes about a second. */
 export const REREAD_ROWS_MAX = 2_000_000;
 
 /** After this many reruns without progress, a handler is assumed to read random keys, and its turn fails. */
-export const STALLED_RUNS_MAX = 20;
+export const RERUNS_WITHOUT_PROGRESS_MAX = 20;
 
 /**
  * How many times a cache miss throws in one invocation of a handler. A handler that keeps catching the error then gets
  * empty results.
  */
-export const ABORTS_MAX = 1_000;
+export const CACHE_MISS_THROWS_MAX = 1_000;
 
 /** The number of rows to read ahead after a range, for actors that consume a collection one row per message. */
 export const READ_AHEAD_ROWS = 16;

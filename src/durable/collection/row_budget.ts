@@ -23,7 +23,7 @@ export class RowBudget {
   /** The total characters of rows loaded by running async handlers. */
   #asyncLength = 0;
   #turnOverLimit: object | undefined;
-  #released: PromiseWithResolvers<void> | undefined;
+  #capacityFreed: PromiseWithResolvers<void> | undefined;
 
   constructor(lengthMax: number) {
     this.#lengthMax = lengthMax;
@@ -34,10 +34,10 @@ export class RowBudget {
     return this.#length > this.#lengthMax;
   }
 
-  /** Records that a cache's size changed by `by` characters, and evicts idle caches if necessary. */
-  resized(by: number): void {
-    this.#length += by;
-    if (by > 0) this.#trim();
+  /** Records that a cache's size changed by `delta` characters, and evicts idle caches if necessary. */
+  resized(delta: number): void {
+    this.#length += delta;
+    if (delta > 0) this.#evictOverBudget();
   }
 
   /** Pins a cache, so that it is not evicted. */
@@ -48,7 +48,7 @@ export class RowBudget {
   /** Marks a cache as evictable. It is evicted immediately if the budget requires that. */
   unpin(cache: EvictableCache): void {
     this.#evictable.add(cache);
-    this.#trim();
+    this.#evictOverBudget();
   }
 
   /** Records that an async turn has loaded `length` characters, which stay in memory until the turn ends. */
@@ -62,7 +62,7 @@ export class RowBudget {
    */
   waitForCapacity(turn: object): Promise<void> | undefined {
     if (this.#asyncLength <= ASYNC_ROWS_LENGTH_MAX || (this.#turnOverLimit ??= turn) === turn) return undefined;
-    return (this.#released ??= Promise.withResolvers()).promise;
+    return (this.#capacityFreed ??= Promise.withResolvers()).promise;
   }
 
   /** Releases the `length` characters of a finished async turn, and wakes waiting turns if one can proceed. */
@@ -70,11 +70,11 @@ export class RowBudget {
     this.#asyncLength -= length;
     if (this.#turnOverLimit === turn) this.#turnOverLimit = undefined;
     else if (this.#asyncLength > ASYNC_ROWS_LENGTH_MAX) return;
-    this.#released?.resolve();
-    this.#released = undefined;
+    this.#capacityFreed?.resolve();
+    this.#capacityFreed = undefined;
   }
 
-  #trim(): void {
+  #evictOverBudget(): void {
     if (!this.isExceeded) return;
     for (const cache of this.#evictable) {
       this.#evictable.delete(cache);

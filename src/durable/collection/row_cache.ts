@@ -4,7 +4,7 @@
  */
 
 import { lowerBound, SortedSet } from "../../base/data/sorted_set.ts";
-import { END, NEXT } from "../store/row_keys.ts";
+import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../store/row_keys.ts";
 import { type CollectionRow, ROW_OVERHEAD, type Span } from "../store/rows.ts";
 
 /**
@@ -31,12 +31,12 @@ export class RowCache {
   /** The keys that have a row. Many collections are only read by key, so the first range creates this. */
   #keys: SortedSet | undefined;
   /** The sorted boundaries of the fully cached key ranges: starts at even indexes, ends at odd ones. */
-  readonly #edges: string[];
+  readonly #cachedRangeBounds: string[];
 
   /** Creates an empty cache for a collection of `size` rows. An empty collection counts as fully cached. */
   constructor(size: number | undefined) {
     this.size = size;
-    this.#edges = size === 0 ? ["", END] : [];
+    this.#cachedRangeBounds = size === 0 ? ["", AFTER_ALL_KEYS] : [];
   }
 
   get(key: string): CacheLookup {
@@ -57,32 +57,32 @@ export class RowCache {
 
   /** Caches a row read from the store, unless the key is already cached. Returns whether the key has a row. */
   fill(key: string, stored: CollectionRow | null): boolean {
-    const known = this.get(key);
-    if (known === undefined) this.put(key, stored);
-    return (known === undefined ? stored : known) !== null;
+    const cached = this.get(key);
+    if (cached === undefined) this.put(key, stored);
+    return (cached === undefined ? stored : cached) !== null;
   }
 
   /** Marks the key range from `low` (inclusive) to `high` (exclusive) as fully cached. */
   cover(low: string, high: string): void {
-    const from = lowerBound(this.#edges, low);
-    const to = lowerBound(this.#edges, high + NEXT);
+    const from = lowerBound(this.#cachedRangeBounds, low);
+    const to = lowerBound(this.#cachedRangeBounds, high + SUCCESSOR_SUFFIX);
     // Merge overlapping ranges: omit a boundary that lies inside an already cached range.
     const added = [...from % 2 === 0 ? [low] : [], ...to % 2 === 0 ? [high] : []];
     for (const edge of added) this.length += edge.length + ROW_OVERHEAD / 2;
-    this.#edges.splice(from, to - from, ...added);
+    this.#cachedRangeBounds.splice(from, to - from, ...added);
   }
 
   /** Returns the keys of a span up to the first gap in the cache, and the `rest` of the span that must be loaded. */
   range({ low, high, isReverse, limit }: Span): { readonly keys: string[]; readonly rest: Span | undefined } {
-    const index = lowerBound(this.#edges, isReverse ? high : low + NEXT);
+    const index = lowerBound(this.#cachedRangeBounds, isReverse ? high : low + SUCCESSOR_SUFFIX);
     const beginsInGap = index % 2 === 0;
     const start = isReverse ? high : low;
     // The key at which the cached part of the span ends.
-    const edge = beginsInGap ? start : this.#edges[isReverse ? index - 1 : index]!;
-    const isWhole = isReverse ? edge <= low : edge >= high;
-    const [from, to] = isWhole ? [low, high] : isReverse ? [edge, high] : [low, edge];
+    const edge = beginsInGap ? start : this.#cachedRangeBounds[isReverse ? index - 1 : index]!;
+    const isFullyCached = isReverse ? edge <= low : edge >= high;
+    const [from, to] = isFullyCached ? [low, high] : isReverse ? [edge, high] : [low, edge];
     const keys = (this.#keys ??= this.#sortedKeys()).range(from, to, isReverse, limit);
-    if (isWhole || keys.length === limit) return { keys, rest: undefined };
+    if (isFullyCached || keys.length === limit) return { keys, rest: undefined };
     const bounds = isReverse ? { low, high: edge } : { low: edge, high };
     return { keys, rest: { ...bounds, isReverse, limit: limit - keys.length } };
   }
@@ -94,8 +94,8 @@ export class RowCache {
   }
 
   #isCovered(key: string): boolean {
-    const at = lowerBound(this.#edges, key);
-    return (this.#edges[at] === key ? at + 1 : at) % 2 === 1;
+    const at = lowerBound(this.#cachedRangeBounds, key);
+    return (this.#cachedRangeBounds[at] === key ? at + 1 : at) % 2 === 1;
   }
 }
 

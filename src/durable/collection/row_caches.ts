@@ -25,13 +25,13 @@ export class RowCaches {
 
   /** The cache of a declared collection. */
   get(name: string): RowCache {
-    let known = this.#byName?.get(name);
-    if (known === undefined) this.set(name, known = new RowCache(0));
-    return known;
+    let rowCache = this.#byName?.get(name);
+    if (rowCache === undefined) this.set(name, rowCache = new RowCache(0));
+    return rowCache;
   }
 
-  set(name: string, known: RowCache): void {
-    (this.#byName ??= new Map()).set(name, known);
+  set(name: string, rowCache: RowCache): void {
+    (this.#byName ??= new Map()).set(name, rowCache);
   }
 
   /** The caches created so far, by collection name. Collections without a cache are empty. */

@@ -50,7 +50,7 @@ export class TimeSlices {
   close(): void {
     this.#clock = undefined;
     this.#pauseTimer?.cancel();
-    this.#beginWaiting();
+    this.#releaseWaitingTasks();
   }
 
   /** Starts a pause if the current time slice is used up, and returns whether it did. */
@@ -66,12 +66,12 @@ export class TimeSlices {
     if (usedMs < SLICE_MS) return false;
     this.#pauseTimer = clock.schedule(Math.min(usedMs * SLICE_PAUSE.share, SLICE_PAUSE.maxMs), () => {
       // The runtime may time the pause from the start of the slice, so yield once more to let socket I/O run.
-      clock.yield().then(() => this.#beginWaiting());
+      clock.yield().then(() => this.#releaseWaitingTasks());
     });
     return true;
   }
 
-  async #beginWaiting(): Promise<void> {
+  async #releaseWaitingTasks(): Promise<void> {
     for (const [kind, queue] of this.#waiting) {
       if (this.#pauseIfSliceUsed()) return;
       let isPaused = false;

@@ -13,7 +13,7 @@ export const LATE_USE_CAUSES: string = "Either the handler did not await this wo
   "create it in started() or at module level, or wrap the callback in AsyncResource.bind()";
 
 /** Holds the current scope. Created lazily, when the first async handler runs. */
-let running: AsyncVariable<TurnScope> | undefined;
+let currentScope: AsyncVariable<TurnScope> | undefined;
 
 /** The async context of one call of an async handler. */
 export class TurnScope {
@@ -34,7 +34,7 @@ export class TurnScope {
 
   /** Whether the runtime has async contexts. Without them, no code is known to belong to a turn. */
   static get isSupported(): boolean {
-    return running?.isMissing !== true;
+    return currentScope?.isMissing !== true;
   }
 
   /**
@@ -42,13 +42,13 @@ export class TurnScope {
    * running, or if no turn of `actor` started the code.
    */
   static endedOf(actor: object): TurnScope | undefined {
-    const scope = running?.getStore();
+    const scope = currentScope?.getStore();
     return scope?.isOver && scope.actor === actor ? scope : undefined;
   }
 
   /** Calls the handler. Everything that it starts belongs to this scope. */
   run<R>(handler: () => R): R {
-    return (running ??= newAsyncVariable()).run(this, handler);
+    return (currentScope ??= newAsyncVariable()).run(this, handler);
   }
 
   /**

@@ -6,7 +6,7 @@
 import type { TurnOutcome } from "../actor/gate.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
 import type { Shard } from "../host/shard.ts";
-import { decodeKey, encodePart, END, NEXT } from "../store/row_keys.ts";
+import { AFTER_ALL_KEYS, decodeKey, encodePart, SUCCESSOR_SUFFIX } from "../store/row_keys.ts";
 import { sizeIn, type Span } from "../store/rows.ts";
 import { entityIdOf, Turn } from "../store/turn.ts";
 import {
@@ -40,7 +40,7 @@ export class IndexStore {
 
   /** Reads the index metadata (stamps) that earlier owners of the shard stored, by kind. The result is cached. */
   stamps(): Promise<ReadonlyMap<string, Stamp>> {
-    const all = { low: "", high: END, isReverse: false, limit: PAGE_ROWS };
+    const all = { low: "", high: AFTER_ALL_KEYS, isReverse: false, limit: PAGE_ROWS };
     return this.#stamps ??= this.shard.store.rowsIn(this.#entityId, STAMPS_COLLECTION, all, PAGE_LENGTH).then(
       (rows) => new Map(rows.map(({ key, text }) => [decodeKey(key) as string, JSON.parse(text)])),
       (error) => {
@@ -72,12 +72,14 @@ export class IndexStore {
 
   /** Counts the index entries from `low` up to but excluding `high`. */
   async count(index: IndexCollections, { low, high }: Span, signal: AbortSignal | undefined): Promise<number> {
-    if (low === "" && high === END) return sizeIn(await this.shard.store.collections(this.#entityId), index.entries);
+    if (low === "" && high === AFTER_ALL_KEYS) {
+      return sizeIn(await this.shard.store.collections(this.#entityId), index.entries);
+    }
     for (let count = 0;; count += PAGE_ROWS) {
       signal?.throwIfAborted();
       const page = await this.entries(index, { low, high, isReverse: false, limit: PAGE_ROWS });
       if (page.length < PAGE_ROWS) return count + page.length;
-      low = page.at(-1) + NEXT;
+      low = page.at(-1) + SUCCESSOR_SUFFIX;
     }
   }
 
@@ -87,11 +89,11 @@ export class IndexStore {
     const records = new Map<string, string>();
     if (!(await this.stamps()).has(name)) return records;
     for (let low = "";;) {
-      const span = { low, high: END, isReverse: false, limit: PAGE_ROWS };
+      const span = { low, high: AFTER_ALL_KEYS, isReverse: false, limit: PAGE_ROWS };
       const page = await this.shard.store.rowsIn(this.#entityId, name, span, PAGE_LENGTH);
       if (page.length === 0) return records;
       for (const { key, text } of page) records.set(decodeKey(key) as string, text);
-      low = page.at(-1)!.key + NEXT;
+      low = page.at(-1)!.key + SUCCESSOR_SUFFIX;
     }
   }
 

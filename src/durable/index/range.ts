@@ -6,8 +6,8 @@
 import { hash } from "../../base/data/rendezvous.ts";
 import { fromBase64Url, toBase64Url } from "../common/base64url.ts";
 import { shown } from "../common/kind.ts";
-import { encodeValues, type IndexValue, NULL, tagOf, TYPE_NAMES, typeNameOf } from "../store/index_keys.ts";
-import { END, NEXT } from "../store/row_keys.ts";
+import { encodeValues, type IndexValue, NULL_TAG, TYPE_NAMES, typeNameOf, typeTagOf } from "../store/index_keys.ts";
+import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../store/row_keys.ts";
 import type { IndexPart } from "./protocol.ts";
 
 /**
@@ -86,8 +86,8 @@ export class Bounds {
     if (boundOutsidePrefix) {
       throw new RangeError(`${this.action}: ${boundOutsidePrefix} must begin with the values of prefix`);
     }
-    this.low = after === undefined ? prefix : after + NEXT;
-    this.high = before ?? prefix + END;
+    this.low = after === undefined ? prefix : after + SUCCESSOR_SUFFIX;
+    this.high = before ?? prefix + AFTER_ALL_KEYS;
   }
 
   /** Throws unless the bounds fit the index, as the owners of its shards describe it. */
@@ -105,8 +105,8 @@ export class Bounds {
         );
       }
       for (const [at, value] of values.entries()) {
-        const tags = parts.map(({ types }) => types[at]).join("").replaceAll(NULL, "");
-        if (value === null || tags === "" || tags.includes(tagOf(value)!)) continue;
+        const tags = parts.map(({ types }) => types[at]).join("").replaceAll(NULL_TAG, "");
+        if (value === null || tags === "" || tags.includes(typeTagOf(value)!)) continue;
         throw this.#invalidBoundError(
           `the field "${fields[at]}" is ${TYPE_NAMES[tags[0]!]}, but ${name} has ${typeNameOf(value)}`,
         );
@@ -132,7 +132,7 @@ export class Bounds {
       throw this.#invalidBoundError(`${name} must be an array with values for the first fields, such as ["ada"]`);
     }
     for (const value of bound) {
-      if (tagOf(value) === undefined) {
+      if (typeTagOf(value) === undefined) {
         throw this.#invalidBoundError(`${name} has ${typeNameOf(value)}, which no index holds`);
       }
     }
@@ -143,7 +143,7 @@ export class Bounds {
   #readCursor(name: BoundName, cursor: string): string {
     const [text = "", indexHash = ""] = cursor.split(".", 2);
     const entry = fromBase64Url(text);
-    if (!entry?.endsWith(NEXT) || withChecksum(`${text}.${indexHash}`) !== cursor) {
+    if (!entry?.endsWith(SUCCESSOR_SUFFIX) || withChecksum(`${text}.${indexHash}`) !== cursor) {
       throw this.#invalidBoundError(
         `${name} must be an array of values or the cursor of a listed actor, but is ${shown(cursor)}`,
       );

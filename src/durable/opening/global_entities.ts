@@ -24,7 +24,7 @@ export function warnIfGlobal(entities: object, isClosed: () => boolean): void {
   backgroundClock.schedule(SEARCH_INTERVAL_MS, () => {
     if (isClosed()) return;
     const name = Reflect.ownKeys(globalThis).find((name) =>
-      containsEntities(dataOf(globalThis, name), entities, DEPTH_MAX)
+      containsEntities(ownValueOf(globalThis, name), entities, DEPTH_MAX)
     );
     if (name === undefined) return warnIfGlobal(entities, isClosed);
     warn(
@@ -45,12 +45,12 @@ function containsEntities(value: unknown, entities: object, depth: number): bool
   if (types.isPromise(value)) return isFulfilledWith(value, entities, depth - 1);
   const parts = types.isMap(value)
     ? value.values().take(BREADTH_MAX).toArray()
-    : Object.keys(value).slice(0, BREADTH_MAX).map((name) => dataOf(value, name));
+    : Object.keys(value).slice(0, BREADTH_MAX).map((name) => ownValueOf(value, name));
   return parts.some((part) => containsEntities(part, entities, depth - 1));
 }
 
 /** Reads a property without invoking a getter, which might load a module or print a warning. */
-function dataOf(parent: object, name: PropertyKey): unknown {
+function ownValueOf(parent: object, name: PropertyKey): unknown {
   return Object.getOwnPropertyDescriptor(parent, name)?.value;
 }
 

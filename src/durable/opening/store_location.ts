@@ -66,11 +66,11 @@ export function parseStoreLocation(given: unknown): StoreLocation {
 const IDENTIFYING_PARAMETERS = ["host", "port", "dbname", "user", "schema", "options"];
 
 /** Returns a stable identity for a store, which does not depend on the password or the connection settings. */
-export function storeIdentityOf(where: StoreLocation): string | undefined {
-  if (where.is === "memory") return undefined;
-  if (where.is === "sqlite") return platform().absolutePath(where.path);
+export function storeIdentityOf(location: StoreLocation): string | undefined {
+  if (location.is === "memory") return undefined;
+  if (location.is === "sqlite") return platform().absolutePath(location.path);
   // The user name is part of the identity, because connection poolers use it to select the tenant.
-  const [, user = "", target, query] = /:\/\/(?:([^:/?]*)[^/?]*@)?([^?]*)(.*)/s.exec(where.url.trimEnd())!;
+  const [, user = "", target, query] = /:\/\/(?:([^:/?]*)[^/?]*@)?([^?]*)(.*)/s.exec(location.url.trimEnd())!;
   const parameters = new URLSearchParams(query);
   parameters.delete("schema", "public");
   return JSON.stringify([user, target, ...IDENTIFYING_PARAMETERS.map((name) => parameters.get(name))]);

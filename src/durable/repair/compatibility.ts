@@ -10,7 +10,7 @@ import { HostedKind } from "../actor/hosted_kind.ts";
 import { rowName } from "../collection/invocation_rows.ts";
 import { HeldBy } from "../common/errors.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
-import { END, NEXT } from "../store/row_keys.ts";
+import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../store/row_keys.ts";
 import type { ShardStore } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
 import { decode } from "../value/storable.ts";
@@ -90,7 +90,7 @@ async function describeUnreadableRow(
     const rows = await store.rowsIn(
       entityId,
       name,
-      { low, high: END, isReverse: false, limit: PAGE_ROWS },
+      { low, high: AFTER_ALL_KEYS, isReverse: false, limit: PAGE_ROWS },
       PAGE_LENGTH,
     );
     if (rows.length === 0) return undefined;
@@ -105,7 +105,7 @@ async function describeUnreadableRow(
         return describeWithCauses(new HeldBy(rowName(name, row.key), cause));
       }
     }
-    low = rows.at(-1)!.key + NEXT;
+    low = rows.at(-1)!.key + SUCCESSOR_SUFFIX;
   }
 }
 

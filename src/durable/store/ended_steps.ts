@@ -15,7 +15,7 @@ import type { IdempotencyRecord, IdempotencyRecordId } from "./turn.ts";
 /**
  * A wildcard for `IdempotencyRecordId.stream`: selects every actor's records for the step with idempotency key `id`.
  */
-export const EVERY_ACTOR = "";
+export const ANY_ENTITY_ID = "";
 
 const MARKER_PREFIX = "ended-step:";
 
@@ -46,15 +46,15 @@ export function endedStepMarker(idempotencyKey: string, now: number): Idempotenc
 
 /** Deletes the idempotency records of steps whose end markers have expired. Call it before deleting expired rows. */
 export async function purgeRecordsOfEndedSteps(table: IdempotencyTable, now: number): Promise<void> {
-  const ended = new Set<string>();
+  const endedStepKeys = new Set<string>();
   for await (const markers of pagesOf(table, MARKER_PREFIX, { from: 0, to: now })) {
-    for (const key of markers.flatMap(({ id }) => MARKER_ID.exec(id)?.[1] ?? [])) ended.add(key);
+    for (const key of markers.flatMap(({ id }) => MARKER_ID.exec(id)?.[1] ?? [])) endedStepKeys.add(key);
   }
-  if (ended.size === 0) return;
+  if (endedStepKeys.size === 0) return;
   // Only the records of steps expire this late, so the scan skips the many records of clients' idempotency keys.
   const expiry = { from: now + 2 * IDEMPOTENCY_RETENTION_MS, to: now + STEP_IDEMPOTENCY_RETENTION_MS };
   for await (const records of pagesOf(table, "", expiry)) {
-    const obsolete = records.filter(({ id }) => ended.has(STEP_RECORD_ID.exec(id)?.[1] ?? ""));
+    const obsolete = records.filter(({ id }) => endedStepKeys.has(STEP_RECORD_ID.exec(id)?.[1] ?? ""));
     if (obsolete.length > 0) await table.delete(obsolete);
   }
 }

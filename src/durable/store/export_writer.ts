@@ -61,9 +61,9 @@ export class ExportWriter {
   }
 
   state(part: "state" | "snapshot", entityId: string, { seq, version, text, missing }: StateRow): string {
-    const more = missing === "" ? "" : `,"missing":${missing}`;
+    const missingField = missing === "" ? "" : `,"missing":${missing}`;
     return this.#line(
-      `${kindAndKeyFields(entityId)},"${part}":${text || "null"},"seq":${seq},"version":${version}${more}`,
+      `${kindAndKeyFields(entityId)},"${part}":${text || "null"},"seq":${seq},"version":${version}${missingField}`,
     );
   }
 
@@ -107,8 +107,8 @@ export class ExportWriter {
   }
 
   row(entityId: string, collection: string, { key, version, text }: CollectionRow): string {
-    const place = `"collection":${JSON.stringify(collection)},"row":${JSON.stringify(decodeKey(key))}`;
-    return this.#line(`${kindAndKeyFields(entityId)},${place},"value":${text},"version":${version}`);
+    const rowFields = `"collection":${JSON.stringify(collection)},"row":${JSON.stringify(decodeKey(key))}`;
+    return this.#line(`${kindAndKeyFields(entityId)},${rowFields},"value":${text},"version":${version}`);
   }
 
   /** Formats the last line, which holds the line count. */

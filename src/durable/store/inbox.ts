@@ -7,11 +7,11 @@
 export const INBOX_KIND = "cinema.inbox";
 
 /** The operations that an inbox row can request. */
-export const VERBS = ["start", "tell", "cancel"] as const;
+export const INBOX_VERBS = ["start", "tell", "cancel"] as const;
 
 /** A request added to the inbox: a workflow start, a message or a cancellation. */
 export interface InboxRequest {
-  readonly verb: typeof VERBS[number];
+  readonly verb: typeof INBOX_VERBS[number];
   readonly kind: string;
   readonly key: string;
   /** The encoded input, message or reason. */

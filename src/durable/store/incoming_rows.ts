@@ -5,7 +5,7 @@
  */
 
 import { KEY_LENGTH_MAX, KIND_LENGTH_MAX, ROW_LENGTH_MAX, VALUE_LENGTH_MAX } from "../common/limits.ts";
-import { VERBS } from "./inbox.ts";
+import { INBOX_VERBS } from "./inbox.ts";
 import { lineError, type LineFields, NAME_LENGTH_MAX } from "./line_fields.ts";
 import { isCollectionName } from "./row_keys.ts";
 
@@ -145,7 +145,7 @@ function messageColumns(fields: LineFields, entityId: string, counts: RowCounts)
     return { part: "tell", stream: entityId, seq: n, version, at, text, more: via, n, tries };
   }
   if (fields.has("inbox")) {
-    const verb = VERBS.find((verb) => verb === fields.values["inbox"]);
+    const verb = INBOX_VERBS.find((verb) => verb === fields.values["inbox"]);
     if (verb === undefined) throw fields.error("inbox", '"start", "tell" or "cancel"');
     const key = fields.has("idempotencyKey") ? fields.string("idempotencyKey", NAME_LENGTH_MAX) : null;
     return {

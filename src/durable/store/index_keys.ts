@@ -4,13 +4,13 @@
  * @module
  */
 
-import { decodeKey, encodeNumber, encodePart, NEXT, NUMBER_LENGTH } from "./row_keys.ts";
+import { decodeKey, encodeNumber, encodePart, NUMBER_LENGTH, SUCCESSOR_SUFFIX } from "./row_keys.ts";
 
 /** The value of an indexed field. `null` sorts first, and also represents an absent field. */
 export type IndexValue = string | number | boolean | Date | null;
 
 /** The tag of `null`, which fits a field of any type. */
-export const NULL = "0";
+export const NULL_TAG = "0";
 
 /** The types of values by their tags. */
 export const TYPE_NAMES: Readonly<Record<string, string>> = {
@@ -21,8 +21,8 @@ export const TYPE_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** The tag of a value's type; undefined if it cannot be ordered. */
-export function tagOf(value: unknown): string | undefined {
-  if (value === null) return NULL;
+export function typeTagOf(value: unknown): string | undefined {
+  if (value === null) return NULL_TAG;
   if (typeof value === "string") return "s";
   if (typeof value === "boolean") return "b";
   if (typeof value === "number") return Number.isNaN(value) ? undefined : "n";
@@ -33,14 +33,18 @@ export function tagOf(value: unknown): string | undefined {
 export function typeNameOf(value: unknown): string {
   if (value === undefined || Number.isNaN(value)) return `${value}`;
   const other = value instanceof Date ? "an invalid Date" : Array.isArray(value) ? "an array" : "an object";
-  return TYPE_NAMES[tagOf(value) ?? ""] ?? (typeof value === "object" ? other : `a ${typeof value}`);
+  return TYPE_NAMES[typeTagOf(value) ?? ""] ?? (typeof value === "object" ? other : `a ${typeof value}`);
 }
 
 /** Encodes values. The result is a prefix of every entry that starts with these values. */
 export function encodeValues(values: readonly IndexValue[]): string {
   let text = "";
   for (const value of values) {
-    text += value === null ? NULL : typeof value === "string" ? encodePart(value) : tagOf(value) + encodeNumber(+value);
+    text += value === null
+      ? NULL_TAG
+      : typeof value === "string"
+      ? encodePart(value)
+      : typeTagOf(value) + encodeNumber(+value);
   }
   return text;
 }
@@ -50,8 +54,8 @@ export function decodeValues(text: string): IndexValue[] {
   const values: IndexValue[] = [];
   for (let at = 0; at < text.length;) {
     const tag = text[at];
-    const end = tag === NULL ? at + 1 : tag === "s" ? text.indexOf(NEXT, at) + 1 : at + NUMBER_LENGTH;
-    if (tag === NULL) values.push(null);
+    const end = tag === NULL_TAG ? at + 1 : tag === "s" ? text.indexOf(SUCCESSOR_SUFFIX, at) + 1 : at + NUMBER_LENGTH;
+    if (tag === NULL_TAG) values.push(null);
     else if (tag === "s") values.push(decodeKey(text.slice(at, end)) as string);
     else {
       const number = decodeKey(`n${text.slice(at + 1, end)}`) as number;

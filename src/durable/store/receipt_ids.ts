@@ -7,10 +7,10 @@
 import { entityIdOf, kindOf } from "./turn.ts";
 
 /** The id prefix of a receipt that detects a repair which Cinema itself has sent again. */
-export const REPAIR_ID = "~repair ";
+export const REPAIR_ID_PREFIX = "~repair ";
 
 /** The prefix of the id under which the result of an HTTP request's change is stored. */
-export const REQUEST_ID = "~request ";
+export const REQUEST_ID_PREFIX = "~request ";
 
 /**
  * How long a repeat of an HTTP request is recognized. The period exceeds a proxy's usual wait before it tries another
@@ -21,7 +21,7 @@ export const REQUEST_KEPT_MS = 120_000;
 
 /** Whether an id belongs to the change of an HTTP request. */
 export function isRequestId(id: string): boolean {
-  return id.startsWith(REQUEST_ID);
+  return id.startsWith(REQUEST_ID_PREFIX);
 }
 
 /**
@@ -29,5 +29,5 @@ export function isRequestId(id: string): boolean {
  * actor's id, the receipt would retain the actor's key after an erasure, and block an import of that actor.
  */
 export function recordEntityIdOf(entityId: string, id: string): string {
-  return id.startsWith(REPAIR_ID) || isRequestId(id) ? entityIdOf(kindOf(entityId), id) : entityId;
+  return id.startsWith(REPAIR_ID_PREFIX) || isRequestId(id) ? entityIdOf(kindOf(entityId), id) : entityId;
 }

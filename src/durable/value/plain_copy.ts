@@ -8,11 +8,11 @@ import { checkArray } from "../../values/array_fields.ts";
 import { VALUE_LENGTH_MAX } from "../common/limits.ts";
 
 /** The depth limit of the fast copy. Deeper values, and therefore cycles, go through the codec. */
-const LEVELS_COPIED = 64;
+const COPY_DEPTH_MAX = 64;
 
 /** Upper bounds on JSON length: per string character, and per other value including its punctuation. */
-const ESCAPE_LENGTH = 6;
-const PART_LENGTH = 32;
+const ESCAPED_CHAR_LENGTH_MAX = 6;
+const VALUE_OVERHEAD_MAX = 32;
 
 /** The remaining size budget of the value being copied, in characters of JSON. */
 interface SizeBudget {
@@ -24,7 +24,7 @@ interface SizeBudget {
  * `undefined` for any other value, which must then go through the codec.
  */
 export function plainCopyOf<T>(value: T): T | undefined {
-  return copyPart(value, { length: VALUE_LENGTH_MAX }, 0) as T | undefined;
+  return copyValue(value, { length: VALUE_LENGTH_MAX }, 0) as T | undefined;
 }
 
 /** Whether a value is a string, a boolean, or a number that survives a JSON round trip. */
@@ -32,12 +32,14 @@ export function isJsonPrimitive(value: unknown): boolean {
   return typeof value === "string" || typeof value === "boolean" || (Number.isFinite(value) && !Object.is(value, -0));
 }
 
-function copyPart(value: unknown, budget: SizeBudget, level: number): unknown {
-  budget.length -= typeof value === "string" ? PART_LENGTH + value.length * ESCAPE_LENGTH : PART_LENGTH;
+function copyValue(value: unknown, budget: SizeBudget, level: number): unknown {
+  budget.length -= typeof value === "string"
+    ? VALUE_OVERHEAD_MAX + value.length * ESCAPED_CHAR_LENGTH_MAX
+    : VALUE_OVERHEAD_MAX;
   if (budget.length < 0) return undefined;
   if (value === null || isJsonPrimitive(value)) return value;
   if (typeof value !== "object") return value === 0 ? 0 : undefined;
-  if (level === LEVELS_COPIED || "toJSON" in value) return undefined;
+  if (level === COPY_DEPTH_MAX || "toJSON" in value) return undefined;
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype && !Array.isArray(value)) return copyFields(value, budget, level + 1);
   return prototype === Array.prototype && Array.isArray(value) ? copyItems(value, budget, level + 1) : undefined;
@@ -55,8 +57,8 @@ function copyFields(fields: object, budget: SizeBudget, level: number): object |
       delete copy[name];
       continue;
     }
-    budget.length -= name.length * ESCAPE_LENGTH;
-    const part = copyPart(field, budget, level);
+    budget.length -= name.length * ESCAPED_CHAR_LENGTH_MAX;
+    const part = copyValue(field, budget, level);
     if (part === undefined) return undefined;
     if (!Object.is(part, field)) copy[name] = part;
   }
@@ -66,7 +68,7 @@ function copyFields(fields: object, budget: SizeBudget, level: number): object |
 function copyItems(items: readonly unknown[], budget: SizeBudget, level: number): unknown[] | undefined {
   const copy: unknown[] = [];
   for (let at = 0; at < items.length; at++) {
-    const part = copyPart(items[at], budget, level);
+    const part = copyValue(items[at], budget, level);
     if (part === undefined) return undefined;
     copy.push(part);
   }

@@ -20,7 +20,7 @@ export function typeOf(value: unknown): string {
 
 /** Whether two types differ. `null` and an absent field fit every type, because any field may be optional. */
 export function areIncompatibleTypes(a: string, b: string): boolean {
-  return a !== b && !fitsAll(a) && !fitsAll(b);
+  return a !== b && !isNullishType(a) && !isNullishType(b);
 }
 
 /** Whether a type name denotes a built-in or registered class, such as `"Map"`. */
@@ -28,7 +28,7 @@ export function isClassType(type: string): boolean {
   return type.startsWith(CLASS_PREFIX) || /^[A-Z]/.test(type);
 }
 
-function fitsAll(type: string): boolean {
+function isNullishType(type: string): boolean {
   return type === "null" || type === "undefined";
 }
 

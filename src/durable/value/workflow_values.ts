@@ -15,10 +15,10 @@ import { decode, encode } from "./storable.ts";
 
 export { isEqual } from "./storable.ts";
 
-const DEFAULT_ENCODE_OPTIONS: EncodeOptions = trimmingErrors(asData);
+const DEFAULT_ENCODE_OPTIONS: EncodeOptions = trimmingErrors(asFieldsOrQueryResult);
 
 /** Options for {@linkcode encodeValue} that refuse an error which would lose a field. */
-export const WHOLE_ERRORS: EncodeOptions = { fallback: asData };
+export const LOSSLESS_ERROR_ENCODING: EncodeOptions = { fallback: asFieldsOrQueryResult };
 
 /**
  * Encodes an input or a result; `undefined` stays `undefined`. `what` names it in errors.
@@ -48,7 +48,7 @@ export function encodeWholeValue(value: unknown, what: string): string | undefin
  * Like `asFields`, but also accepts a query result of `npm:pg`, and keeps its public fields. That class has methods,
  * but its declared type has none, so the compiler accepts `(tx) => tx.query("insert ...")`.
  */
-function asData(part: unknown): unknown {
+function asFieldsOrQueryResult(part: unknown): unknown {
   const result = (part ?? {}) as Record<string, unknown>;
   if (typeof result["addCommandComplete"] !== "function") return asFields(part);
   const { command, rowCount, oid, rows, fields } = result;

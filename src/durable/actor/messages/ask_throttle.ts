@@ -16,7 +16,7 @@ import { Semaphore } from "../../../base/waiting/semaphore.ts";
 import { YIELD_AFTER_MS } from "../../../base/limits.ts";
 import { OVERLOAD } from "../../common/limits.ts";
 import type { CommitGate } from "../gate.ts";
-import { COMMITS_AHEAD_MIN } from "../limits.ts";
+import { THROTTLED_BACKLOG_COMMITS_MIN } from "../limits.ts";
 import { CommitQueue } from "./commit_queue.ts";
 import { AskOverload } from "./overload.ts";
 
@@ -36,23 +36,23 @@ export class AskThrottle {
   readonly #refuse: (ask: PendingAsk) => void;
   readonly #overload: AskOverload = new AskOverload();
   readonly #commitQueues: WeakMap<CommitGate, CommitQueue> = new WeakMap();
-  readonly #cpu: Semaphore = new Semaphore(1);
+  readonly #cpuPermit: Semaphore = new Semaphore(1);
   /** The handlers that have been seen to write. Read-only handlers need not wait for the store. */
-  readonly #writers: Set<string> = new Set();
+  readonly #writingHandlers: Set<string> = new Set();
   /**
    * How long the throttle has delayed each actor since its mailbox was last empty. Only these delays justify shedding
    * its asks.
    */
   readonly #delaysMs: WeakMap<Cell, number> = new WeakMap();
   /** The number of queued asks that may be shed. */
-  #waiting = 0;
+  #waitingAskCount = 0;
   /**
    * The longest timeout of an ask that expired while its turn waited for a commit. An ask with a clearly longer timeout
    * is never shed here: like a tell, it waits only for the CPU.
    */
-  #timeoutMs = 0;
+  #longestExpiredTimeoutMs = 0;
   /** The fastest commit of any shard, which approximates the round-trip time to the store. */
-  #quickestMs = Infinity;
+  #fastestCommitMs = Infinity;
   #timedOutAt = 0;
   #delayedAt = 0;
   #yieldedAt = 0;
@@ -64,53 +64,59 @@ export class AskThrottle {
 
   /** Whether an ask has recently timed out, or was delayed by the throttle. */
   get isNeeded(): boolean {
-    return this.#clock.now() - Math.max(this.#timedOutAt, this.#delayedAt) <= 2 * this.#timeoutMs;
+    return this.#clock.now() - Math.max(this.#timedOutAt, this.#delayedAt) <= 2 * this.#longestExpiredTimeoutMs;
   }
 
   /** Records that an ask timed out while its turn was waiting to be committed. */
   timedOut(timeoutMs: number): void {
-    this.#timeoutMs = Math.max(this.#timeoutMs, timeoutMs);
-    if (timeoutMs >= OVERLOAD.nearly * this.#timeoutMs) this.#timedOutAt = this.#clock.now();
+    this.#longestExpiredTimeoutMs = Math.max(this.#longestExpiredTimeoutMs, timeoutMs);
+    if (timeoutMs >= OVERLOAD.nearly * this.#longestExpiredTimeoutMs) this.#timedOutAt = this.#clock.now();
   }
 
   /** Queues a message and then handles it, unless its ask has been abandoned or shed by then. */
   async run(ask: PendingAsk | undefined, call: HandlerCall): Promise<unknown> {
     if (ask?.isDone) return undefined;
-    const mayRefuse = ask !== undefined && ask.timeoutMs * OVERLOAD.nearly <= this.#timeoutMs;
+    const mayRefuse = ask !== undefined && ask.timeoutMs * OVERLOAD.nearly <= this.#longestExpiredTimeoutMs;
     if (mayRefuse) return this.#runOrRefuse(ask, call);
     await this.#acquireCpu();
     try {
       return call.handle();
     } finally {
-      this.#cpu.release();
+      this.#cpuPermit.release();
     }
   }
 
   async #runOrRefuse(ask: PendingAsk, call: HandlerCall): Promise<unknown> {
-    const earlierMs = this.#delaysMs.get(ask.to) ?? 0;
-    let since = this.#clock.now() - earlierMs;
-    if (this.#waiting++ === 0 && earlierMs === 0) this.#overload.foundEmpty(ask);
-    const queue = this.#writers.has(call.handler) ? this.#queueOf(call.gate) : undefined;
+    const earlierDelayMs = this.#delaysMs.get(ask.to) ?? 0;
+    let delayedSince = this.#clock.now() - earlierDelayMs;
+    if (this.#waitingAskCount++ === 0 && earlierDelayMs === 0) this.#overload.foundEmpty(ask);
+    const queue = this.#writingHandlers.has(call.handler) ? this.#queueOf(call.gate) : undefined;
     const isAtFront = await queue?.enter(ask, this.#commitBudgetMs(ask, call.gate));
-    since = Math.max(since, queue?.waitedForOthersUntil(ask.to) ?? since);
+    delayedSince = Math.max(delayedSince, queue?.waitedForOthersUntil(ask.to) ?? delayedSince);
     await this.#acquireCpu();
-    this.#waiting--;
+    this.#waitingAskCount--;
     try {
-      if (this.#clock.now() - since > OVERLOAD.allowedWait * ask.timeoutMs) this.#refuseIfOverloaded(ask, call.gate);
+      if (this.#clock.now() - delayedSince > OVERLOAD.allowedWait * ask.timeoutMs) {
+        this.#refuseIfOverloaded(ask, call.gate);
+      }
       return ask.isDone ? undefined : this.#handle(ask, call, queue);
     } finally {
-      this.#delaysMs.set(ask.to, ask.to.queued > 0 ? this.#clock.now() - since : 0);
-      this.#cpu.release();
+      this.#delaysMs.set(ask.to, ask.to.queued > 0 ? this.#clock.now() - delayedSince : 0);
+      this.#cpuPermit.release();
       if (isAtFront) queue!.leave();
     }
   }
 
   /** The time that the commit of an ask's turn may take. */
   #commitBudgetMs(ask: PendingAsk, { commitSpeed }: CommitGate): number {
-    this.#quickestMs = Math.min(this.#quickestMs, commitSpeed.quickestMs);
+    this.#fastestCommitMs = Math.min(this.#fastestCommitMs, commitSpeed.quickestMs);
     // The budget grows over time, or a store that is slow regardless of batch size would stay throttled forever.
-    const share = OVERLOAD.storing + OVERLOAD.storingGrowth * (this.#clock.now() - this.#timedOutAt) / this.#timeoutMs;
-    return Math.max(share * ask.timeoutMs, Math.min(COMMITS_AHEAD_MIN * this.#quickestMs, ask.timeoutMs));
+    const timeoutFraction = OVERLOAD.storing +
+      OVERLOAD.storingGrowth * (this.#clock.now() - this.#timedOutAt) / this.#longestExpiredTimeoutMs;
+    return Math.max(
+      timeoutFraction * ask.timeoutMs,
+      Math.min(THROTTLED_BACKLOG_COMMITS_MIN * this.#fastestCommitMs, ask.timeoutMs),
+    );
   }
 
   #queueOf(gate: CommitGate): CommitQueue {
@@ -124,7 +130,7 @@ export class AskThrottle {
    * after a wait.
    */
   async #acquireCpu(): Promise<void> {
-    await this.#cpu.acquire();
+    await this.#cpuPermit.acquire();
     if (this.#clock.now() - this.#yieldedAt < YIELD_AFTER_MS) return;
     await this.#clock.yield();
     this.#yieldedAt = this.#clock.now();
@@ -133,7 +139,7 @@ export class AskThrottle {
   /** Refuses an ask that these queues have delayed, if they are overloaded. */
   #refuseIfOverloaded(ask: PendingAsk, gate: CommitGate): void {
     this.#delayedAt = this.#clock.now();
-    if (gate.commitSpeed.sustainedMs > OVERLOAD.blamedWait * this.#timeoutMs) this.#overload.confirm(ask);
+    if (gate.commitSpeed.sustainedMs > OVERLOAD.blamedWait * this.#longestExpiredTimeoutMs) this.#overload.confirm(ask);
     if (this.#overload.isOverdue(ask)) this.#refuse(ask);
     else this.#overload.serve(ask);
   }
@@ -142,9 +148,11 @@ export class AskThrottle {
   #handle(ask: PendingAsk, { gate, entityId, handler, handle }: HandlerCall, queue: CommitQueue | undefined): unknown {
     const { waiting } = gate;
     const result = handle();
-    if (gate.waiting > waiting) this.#writers.add(handler);
+    if (gate.waiting > waiting) this.#writingHandlers.add(handler);
     if (!(result instanceof Promise)) return result;
-    const handled = Promise.allSettled([result]).then(() => gate.hasTurnsOf(entityId) && this.#writers.add(handler));
+    const handled = Promise.allSettled([result]).then(() =>
+      gate.hasTurnsOf(entityId) && this.#writingHandlers.add(handler)
+    );
     queue?.expect(ask, handled);
     return result;
   }

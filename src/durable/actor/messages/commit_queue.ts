@@ -18,13 +18,13 @@ import type { CommitGate } from "../gate.ts";
 export class CommitQueue {
   readonly #gate: CommitGate;
   readonly #clock: Clock;
-  readonly #front: Semaphore = new Semaphore(1);
+  readonly #frontPermit: Semaphore = new Semaphore(1);
   /** The number of admitted async handlers whose turns have not reached the gate yet. */
   #expectedTurns = 0;
   /** When a wait for capacity last ended, and how many turns per waiting actor were available then. */
   #lastAdmission = { at: -Infinity, turnsEach: 0 };
   /** Wakes the ask at the front of the queue to check the capacity again. */
-  #wake: (() => void) | undefined;
+  #wakeFrontAsk: (() => void) | undefined;
 
   constructor(gate: CommitGate, clock: Clock) {
     this.#gate = gate;
@@ -36,17 +36,20 @@ export class CommitQueue {
    * if the ask is at the front of the queue, in which case the caller must call `leave`.
    */
   async enter(ask: PendingAsk, commitBudgetMs: number): Promise<boolean> {
-    const waiter = this.#front.enter();
+    const waiter = this.#frontPermit.enter();
     const failed = new Promise<void>((resolve) => ask.onFailure(resolve));
     if (waiter !== undefined) {
       await Promise.race([waiter.granted, failed]);
-      if (this.#front.leave(waiter)) return false;
+      if (this.#frontPermit.leave(waiter)) return false;
     }
     while (!ask.isDone && this.#freeCapacity(commitBudgetMs) < 1) {
-      const woken = new Promise<void>((resolve) => this.#wake = resolve);
-      this.#gate.onProgress = this.#wake;
+      const woken = new Promise<void>((resolve) => this.#wakeFrontAsk = resolve);
+      this.#gate.onProgress = this.#wakeFrontAsk;
       await Promise.race([woken, failed]);
-      this.#lastAdmission = { at: this.#clock.now(), turnsEach: this.#freeCapacity(commitBudgetMs) / this.#front.size };
+      this.#lastAdmission = {
+        at: this.#clock.now(),
+        turnsEach: this.#freeCapacity(commitBudgetMs) / this.#frontPermit.size,
+      };
     }
     return true;
   }
@@ -62,7 +65,7 @@ export class CommitQueue {
 
   /** Lets the next ask come to the front. */
   leave(): void {
-    this.#front.release();
+    this.#frontPermit.release();
   }
 
   /**
@@ -73,7 +76,7 @@ export class CommitQueue {
     this.#expectedTurns++;
     await waitAtMost(this.#clock, OVERLOAD.allowedWait * ask.timeoutMs, handled);
     this.#expectedTurns--;
-    this.#wake?.();
+    this.#wakeFrontAsk?.();
   }
 
   /** How many more turns could be stored within `commitBudgetMs`. */

@@ -22,9 +22,9 @@ export class IdempotencyCache {
   length = 0;
   readonly #pending: Map<string, IdempotencyRecord> = new Map();
   /** The committed records by key. For a reply that is too long to cache, the value is only its length. */
-  readonly #stored: Map<string, IdempotencyRecord | number> = new Map();
+  readonly #committed: Map<string, IdempotencyRecord | number> = new Map();
   /** The records with long replies that recent lookups have read. They are retained until the mailbox is empty. */
-  #fetched: Map<string, IdempotencyRecord> | undefined;
+  #fetchedLongReplies: Map<string, IdempotencyRecord> | undefined;
   /** How many more messages look their key up in the store before they are handled. */
   #lookupsLeft = 0;
   /** The last key that was looked up. */
@@ -35,13 +35,13 @@ export class IdempotencyCache {
    * `dropFetched`.
    */
   get(id: string): IdempotencyRecord | undefined {
-    const known = this.#pending.get(id) ?? this.#stored.get(id);
-    return typeof known === "number" ? this.#fetched?.get(id) : known;
+    const cached = this.#pending.get(id) ?? this.#committed.get(id);
+    return typeof cached === "number" ? this.#fetchedLongReplies?.get(id) : cached;
   }
 
   /** Frees the records with long replies. Call it when no queued message could be a duplicate. */
   dropFetched(): void {
-    this.#fetched = undefined;
+    this.#fetchedLongReplies = undefined;
   }
 
   /** Caches a record that is not committed yet. */
@@ -55,9 +55,9 @@ export class IdempotencyCache {
     if (this.#pending.get(id) === row) this.#pending.delete(id);
     this.#forget(id);
     const isCached = length <= CACHED_REPLY_LENGTH_MAX;
-    this.#stored.set(id, isCached ? row : length);
+    this.#committed.set(id, isCached ? row : length);
     if (isCached) this.length += length;
-    if (this.#stored.size > CACHED_IDEMPOTENCY_RECORDS_MAX) this.#forget(this.#stored.keys().next().value!);
+    if (this.#committed.size > CACHED_IDEMPOTENCY_RECORDS_MAX) this.#forget(this.#committed.keys().next().value!);
   }
 
   /** Drops uncommitted records when the actor is reloaded. */
@@ -75,7 +75,7 @@ export class IdempotencyCache {
 
   /** Whether a key must be looked up in the store before its message is handled. */
   needsLookup(id: string): boolean {
-    return typeof this.#stored.get(id) === "number" || (this.#lookupsLeft > 0 && this.#lookedUpId !== id);
+    return typeof this.#committed.get(id) === "number" || (this.#lookupsLeft > 0 && this.#lookedUpId !== id);
   }
 
   /**
@@ -88,29 +88,29 @@ export class IdempotencyCache {
     read: (id: string) => Promise<IdempotencyRecord | undefined>,
   ): Promise<void> {
     let lengthLeft = COMMIT_LENGTH_MAX;
-    const ahead = [...new Set(waiting)].filter((other) => {
-      const length = this.#stored.get(other);
+    const prefetchIds = [...new Set(waiting)].filter((other) => {
+      const length = this.#committed.get(other);
       return typeof length === "number" && (lengthLeft -= length) >= 0;
     });
-    const ids = [...new Set([id, ...ahead])];
+    const ids = [...new Set([id, ...prefetchIds])];
     const rows = await Promise.all(ids.map(read));
     this.#lookedUpId = id;
     // Retain the replies that earlier lookups have fetched, for as long as they fit. A duplicate whose turn was rolled
     // back still needs its reply, but is not listed in `waiting`.
-    for (const { answer } of this.#fetched?.values() ?? []) lengthLeft -= answer.length;
-    if (this.#fetched === undefined || lengthLeft < 0) this.#fetched = new Map();
+    for (const { answer } of this.#fetchedLongReplies?.values() ?? []) lengthLeft -= answer.length;
+    if (this.#fetchedLongReplies === undefined || lengthLeft < 0) this.#fetchedLongReplies = new Map();
     if (rows[0] === undefined) this.#lookupsLeft--;
     for (const [at, row] of rows.entries()) {
       if (row === undefined) this.#forget(ids[at]!);
       else this.stored(row);
-      if (row !== undefined && row.answer.length > CACHED_REPLY_LENGTH_MAX) this.#fetched.set(row.id, row);
+      if (row !== undefined && row.answer.length > CACHED_REPLY_LENGTH_MAX) this.#fetchedLongReplies.set(row.id, row);
     }
   }
 
   #forget(id: string): void {
-    const known = this.#stored.get(id);
-    if (typeof known === "object") this.length -= known.answer.length;
-    this.#stored.delete(id);
-    this.#fetched?.delete(id);
+    const cached = this.#committed.get(id);
+    if (typeof cached === "object") this.length -= cached.answer.length;
+    this.#committed.delete(id);
+    this.#fetchedLongReplies?.delete(id);
   }
 }

@@ -5,7 +5,7 @@
 
 import type { LateReply } from "../../../late_reply.ts";
 import type { AnyMessage } from "../../../message.ts";
-import { DEFERRED_MAX } from "../limits.ts";
+import { DEFERRED_MESSAGES_MAX } from "../limits.ts";
 import { type Delivery, isUnawaited } from "./delivery.ts";
 import type { EntityHost } from "../entity_host.ts";
 import { notStoredError } from "../turn/turn_errors.ts";
@@ -30,7 +30,12 @@ export class SelfReminder {
 }
 
 /** Gives an error to the sender of a message, and reports it if the sender waits for no reply. */
-export function reject(host: EntityHost, entityId: string, { late, received }: PendingMessage, error: unknown): void {
+export function rejectPendingMessage(
+  host: EntityHost,
+  entityId: string,
+  { late, received }: PendingMessage,
+  error: unknown,
+): void {
   if (isUnawaited(received)) host.dropped(entityId, "doSend", received, error);
   late.reject(error);
 }
@@ -68,7 +73,7 @@ export class MessageStash {
 
   /** Whether no further message can be deferred. */
   get isFull(): boolean {
-    return this.#deferred !== undefined && this.#deferred.length >= DEFERRED_MAX;
+    return this.#deferred !== undefined && this.#deferred.length >= DEFERRED_MESSAGES_MAX;
   }
 
   /** The reply of the message that is being handled again, if there is one. */
@@ -78,13 +83,13 @@ export class MessageStash {
 
   /** Queues a message to be handled again before any other. */
   rollBack(message: PendingMessage): void {
-    this.#redoSoon().push(message);
+    this.#scheduleRedo().push(message);
   }
 
   /** Defers messages until `ready` resolves. If it rejects, they are refused. */
   deferUntil(ready: Promise<void>): void {
     const deferred: PendingMessage[] = this.#deferred = [];
-    ready.then(() => this.#deferred === deferred && this.#redoSoon(), (cause) => {
+    ready.then(() => this.#deferred === deferred && this.#scheduleRedo(), (cause) => {
       // While the shard closes, the actor handles its deferred messages as it stops.
       if (this.#deferred !== deferred || this.#host.isClosing) return;
       this.#deferred = undefined;
@@ -99,7 +104,7 @@ export class MessageStash {
   /** Rejects a message with an error that says it had no effect. */
   refuse(message: PendingMessage, cause: unknown): void {
     const error = notStoredError(this.#entityId, message.received, { kind: "refused", cause });
-    reject(this.#host, this.#entityId, message, error);
+    rejectPendingMessage(this.#host, this.#entityId, message, error);
   }
 
   /** Whether a forwarded message still waits for its reply. */
@@ -112,7 +117,7 @@ export class MessageStash {
     const { late, received } = message;
     const forwarded = this.#forwarded ??= new Set();
     const replied = this.#host.redeliver(this.#entityId, received, late.signal)
-      .then((reply) => late.resolve(reply), (error) => reject(this.#host, this.#entityId, message, error))
+      .then((reply) => late.resolve(reply), (error) => rejectPendingMessage(this.#host, this.#entityId, message, error))
       .finally(() => forwarded.delete(replied));
     forwarded.add(replied);
   }
@@ -122,7 +127,7 @@ export class MessageStash {
    * this method recursively, so that its message is handled before the remaining ones.
    */
   async redo(): Promise<void> {
-    const outer = this.#redoing;
+    const outerMessage = this.#redoing;
     for (const next of this.#takeAll()) {
       const { late, received } = this.#redoing = next;
       if (late.signal.aborted) continue;
@@ -134,7 +139,7 @@ export class MessageStash {
         late.reject(error);
       }
     }
-    this.#redoing = outer;
+    this.#redoing = outerMessage;
   }
 
   /**
@@ -155,7 +160,7 @@ export class MessageStash {
   }
 
   /** Wakes the actor, so that it calls `redo`. Returns the mutable list of rolled-back messages. */
-  #redoSoon(): PendingMessage[] {
+  #scheduleRedo(): PendingMessage[] {
     if (this.#rolledBack !== undefined) return this.#rolledBack;
     this.#host.notify(this.#entityId, new SelfReminder("~redo"));
     return this.#rolledBack = [];

@@ -6,7 +6,7 @@
 import { checkArray } from "../../../values/array_fields.ts";
 import { isJsonPrimitive } from "../../value/plain_copy.ts";
 import { hasTags } from "../../value/storable.ts";
-import { SCANNED_LENGTH_MAX } from "../limits.ts";
+import { GETTER_SCAN_LENGTH_MAX } from "../limits.ts";
 
 /** The objects of a state, in traversal order and without duplicates. */
 export type StateObjects = readonly object[];
@@ -18,69 +18,69 @@ const LINEAR_SEARCH_MAX = 16;
  * Lists the objects of a freshly parsed state, which have no getters. Returns undefined if the state is small or has
  * type tags.
  */
-export function parsedParts(fields: object, text: string): StateObjects | undefined {
-  return text.length > SCANNED_LENGTH_MAX && !hasTags(text) ? addParts(fields, []) : undefined;
+export function objectsOfParsedState(fields: object, text: string): StateObjects | undefined {
+  return text.length > GETTER_SCAN_LENGTH_MAX && !hasTags(text) ? collectObjects(fields, []) : undefined;
 }
 
 // The traversals in this file use for-in, because it allocates nothing.
-function addParts(parent: object, parts: object[]): StateObjects {
-  if (Array.isArray(parent)) { for (const item of parent) addPart(item, parts); }
+function collectObjects(parent: object, parts: object[]): StateObjects {
+  if (Array.isArray(parent)) { for (const item of parent) collectObject(item, parts); }
   else {
     for (const name in parent) {
-      if (Object.prototype.hasOwnProperty.call(parent, name)) addPart(parent[name as keyof object], parts);
+      if (Object.prototype.hasOwnProperty.call(parent, name)) collectObject(parent[name as keyof object], parts);
     }
   }
   return parts;
 }
 
-function addPart(part: unknown, parts: object[]): void {
+function collectObject(part: unknown, parts: object[]): void {
   if (typeof part !== "object" || part === null) return;
   parts.push(part);
-  addParts(part, parts);
+  collectObjects(part, parts);
 }
 
 /**
  * Whether a state has the same objects as before, in the same order, and otherwise only primitives that JSON preserves.
  */
-export function hasSameParts(state: object, before: StateObjects): boolean {
-  return skipParts(state, before, 0) === before.length;
+export function hasSameObjects(state: object, before: StateObjects): boolean {
+  return matchObjects(state, before, 0) === before.length;
 }
 
 /** Compares the objects in `parent` with `parts` from index `at`. Returns the next index, or -1 if they differ. */
-function skipParts(parent: object, parts: StateObjects, at: number): number {
+function matchObjects(parent: object, parts: StateObjects, at: number): number {
   if (Array.isArray(parent)) {
     checkArray(parent);
-    for (const item of parent) if ((at = skipPart(item, parts, at)) < 0) return -1;
+    for (const item of parent) if ((at = matchObject(item, parts, at)) < 0) return -1;
   } else {
-    for (const name in parent) if ((at = skipPart(parent[name as keyof object], parts, at)) < 0) return -1;
+    for (const name in parent) if ((at = matchObject(parent[name as keyof object], parts, at)) < 0) return -1;
   }
   return at;
 }
 
-function skipPart(part: unknown, parts: StateObjects, at: number): number {
+function matchObject(part: unknown, parts: StateObjects, at: number): number {
   if (typeof part !== "object") return isJsonPrimitive(part) ? at : -1;
   if (part === null) return at;
-  return part === parts[at] ? skipParts(part, parts, at + 1) : -1;
+  return part === parts[at] ? matchObjects(part, parts, at + 1) : -1;
 }
 
 /**
- * The objects of `now` that are not among those `before`, and perhaps a few that have only moved. Returns undefined if
- * `now` has an object twice.
+ * The objects of `current` that are not among those `before`, and perhaps a few that have only moved. Returns undefined
+ * if `current` has an object twice.
  */
-export function addedParts(before: StateObjects, now: readonly object[]): StateObjects | undefined {
+export function addedObjects(before: StateObjects, current: readonly object[]): StateObjects | undefined {
   const unmatched: object[] = [];
   let at = 0;
-  for (const part of now) {
+  for (const part of current) {
     const found = before[at] === part ? at : before.indexOf(part, at);
     if (found >= 0) at = found + 1;
-    else if (unmatched.push(part) > LINEAR_SEARCH_MAX) return manyAddedParts(before, now);
+    else if (unmatched.push(part) > LINEAR_SEARCH_MAX) return addedObjectsBySet(before, current);
   }
-  return unmatched.every((part) => now.indexOf(part) === now.lastIndexOf(part)) ? unmatched : undefined;
+  return unmatched.every((part) => current.indexOf(part) === current.lastIndexOf(part)) ? unmatched : undefined;
 }
 
-function manyAddedParts(before: StateObjects, now: readonly object[]): StateObjects | undefined {
-  const added = new Set(now);
-  if (added.size < now.length) return undefined;
+function addedObjectsBySet(before: StateObjects, current: readonly object[]): StateObjects | undefined {
+  const added = new Set(current);
+  if (added.size < current.length) return undefined;
   for (const part of before) added.delete(part);
   return [...added];
 }

@@ -15,45 +15,45 @@ const END_OF_OBJECT = Symbol("end");
 /** The outline of a state that has no cycle, and no objects but plain ones and arrays. */
 export function outlineOf(state: object): Outline {
   const outline: unknown[] = [];
-  add(state, outline);
+  appendObject(state, outline);
   return outline;
 }
 
 /** Whether a state has exactly the same parts that it had when its outline was made. */
-export function fitsOutline(state: object, outline: Outline): boolean {
-  return skip(state, outline, 0) === outline.length;
+export function matchesOutline(state: object, outline: Outline): boolean {
+  return matchObject(state, outline, 0) === outline.length;
 }
 
-function add(parent: object, outline: unknown[]): void {
-  if (Array.isArray(parent)) { for (const item of parent) addPart(item, outline); }
+function appendObject(parent: object, outline: unknown[]): void {
+  if (Array.isArray(parent)) { for (const item of parent) appendValue(item, outline); }
   else {
     // deno-lint-ignore guard-for-in -- An inherited field is the same each time.
     for (const name in parent) {
       outline.push(name);
-      addPart(parent[name as keyof object], outline);
+      appendValue(parent[name as keyof object], outline);
     }
   }
   outline.push(END_OF_OBJECT);
 }
 
-function addPart(part: unknown, outline: unknown[]): void {
+function appendValue(part: unknown, outline: unknown[]): void {
   outline.push(part);
-  if (typeof part === "object" && part !== null) add(part, outline);
+  if (typeof part === "object" && part !== null) appendObject(part, outline);
 }
 
 /** Compares `parent` with the outline from index `at`. Returns the next index, or -1 if they differ. */
-function skip(parent: object, outline: Outline, at: number): number {
+function matchObject(parent: object, outline: Outline, at: number): number {
   if (Array.isArray(parent)) {
-    for (const item of parent) if ((at = skipPart(item, outline, at)) < 0) return -1;
+    for (const item of parent) if ((at = matchValue(item, outline, at)) < 0) return -1;
   } else {
     for (const name in parent) {
-      if (outline[at] !== name || (at = skipPart(parent[name as keyof object], outline, at + 1)) < 0) return -1;
+      if (outline[at] !== name || (at = matchValue(parent[name as keyof object], outline, at + 1)) < 0) return -1;
     }
   }
   return outline[at] === END_OF_OBJECT ? at + 1 : -1;
 }
 
-function skipPart(part: unknown, outline: Outline, at: number): number {
+function matchValue(part: unknown, outline: Outline, at: number): number {
   if (outline[at] !== part) return -1;
-  return typeof part === "object" && part !== null ? skip(part, outline, at + 1) : at + 1;
+  return typeof part === "object" && part !== null ? matchObject(part, outline, at + 1) : at + 1;
 }

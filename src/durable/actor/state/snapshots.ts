@@ -26,28 +26,28 @@ export function checkedSnapshot(state: object): Snapshot {
  * would take more memory than the state, so it is skipped. For the same reason, an oversized state is detected before
  * it is encoded.
  */
-export function plainSnapshot(state: object): Snapshot {
-  const least = leastLength(state);
-  if (least > VALUE_LENGTH_MAX) return { encoded: undefined, length: least };
+export function uncheckedSnapshot(state: object): Snapshot {
+  const lengthLowerBound = jsonLengthLowerBound(state);
+  if (lengthLowerBound > VALUE_LENGTH_MAX) return { encoded: undefined, length: lengthLowerBound };
   const text = textOfState(state);
   return { encoded: text.length > VALUE_LENGTH_MAX ? undefined : { text, links: undefined }, length: text.length };
 }
 
 /** A lower bound for the JSON length of a value. The traversal stops once the bound exceeds the limit. */
-function leastLength(value: unknown): number {
+function jsonLengthLowerBound(value: unknown): number {
   if (typeof value === "string") return value.length + '""'.length;
   if (typeof value !== "object" || value === null) return 1;
   if (ArrayBuffer.isView(value)) return value.byteLength;
   let length = 1;
   if (Array.isArray(value)) {
-    for (const item of value) length += leastLength(item) + ",".length;
+    for (const item of value) length += jsonLengthLowerBound(item) + ",".length;
     return length;
   }
   if (!isFields(value)) return length;
   for (const name of Object.keys(value)) {
     if (length > VALUE_LENGTH_MAX) break;
     const field = value[name];
-    if (field !== undefined) length += name.length + '"":,'.length + leastLength(field);
+    if (field !== undefined) length += name.length + '"":,'.length + jsonLengthLowerBound(field);
   }
   return length;
 }

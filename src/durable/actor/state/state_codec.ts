@@ -40,7 +40,7 @@ export interface EncodedState {
 }
 
 /** The maximum length of an array whose keys are enumerated to find named fields. */
-const LISTED_ITEMS_MAX = 32;
+const ENUMERATED_ARRAY_LENGTH_MAX = 32;
 
 /** How warnings name a state. */
 const STATE_DESCRIPTION = "the state of a durable actor";
@@ -89,7 +89,7 @@ export function isInitialGetter(parent: object, name: string): boolean {
  * Encodes a state with the full codec, which validates it and finds shared references. `trees` receives the state's
  * objects.
  */
-export function writeState(
+export function encodeWithFullCodec(
   state: object,
   what: string,
   trees: Map<object, unknown> = new Map(),
@@ -150,7 +150,7 @@ export function decodeFields(text: string, { same, bare }: ObjectLinks = {}): Fi
 }
 
 /** The error for a state that is nested too deeply at `path`. */
-export function tooDeep(what: string, path: Path): TypeError {
+export function tooDeepError(what: string, path: Path): TypeError {
   return lossError(what, `${pathText(path.slice(0, 5))} is circular or ${LEVELS_MAX} levels deep`);
 }
 
@@ -159,8 +159,8 @@ export function tooDeep(what: string, path: Path): TypeError {
  * such key does. In a long array only the key -1 does, which comes from assigning to the result of a failed `indexOf`.
  * Other keys of long arrays cause only a warning, because existing programs may have them.
  */
-export function strayKeyOf(array: readonly unknown[]): string | undefined {
-  const isLong = array.length > LISTED_ITEMS_MAX;
+export function nonIndexKeyOf(array: readonly unknown[]): string | undefined {
+  const isLong = array.length > ENUMERATED_ARRAY_LENGTH_MAX;
   const key = isLong ? ((-1) in array ? "-1" : undefined) : Object.keys(array)[array.length];
   // A regular expression match has named fields such as `index`, but only its items matter.
   const isRefused = key !== undefined && (key !== "index" || !("input" in array));
@@ -173,18 +173,18 @@ class StateScanner {
   /** The total length of the strings, to refuse a huge state before it is encoded. */
   length = 0;
   readonly #what: string;
-  readonly #getters: "freeze" | "refuse";
+  readonly #getterPolicy: "freeze" | "refuse";
   readonly #path: (string | number)[] = [];
   #links: ObjectLinks | undefined;
-  #hasSame = false;
+  #hasSharedObjects = false;
   #isPlain = true;
   /** Whether the walk has skipped objects: the keys of a map, or the contents of an error or a registered object. */
-  #hasSkipped = false;
+  #hasSkippedObjects = false;
   #seen: Set<object> | undefined;
 
   constructor(what: string, getters: "freeze" | "refuse") {
     this.#what = what;
-    this.#getters = getters;
+    this.#getterPolicy = getters;
   }
 
   encode(state: object, knownText?: string): EncodedState {
@@ -192,12 +192,12 @@ class StateScanner {
     if (knownText === undefined) checkLength(this, this.#what);
     const text = this.#isPlain ? knownText ?? jsonOfState(state) : undefined;
     if (text === undefined) {
-      const { encoded } = writeState(state, this.#what);
-      if (this.#hasSkipped && this.#getters === "freeze") warnOfLosses(state);
+      const { encoded } = encodeWithFullCodec(state, this.#what);
+      if (this.#hasSkippedObjects && this.#getterPolicy === "freeze") warnOfLosses(state);
       return encoded;
     }
     checkLength(text, this.#what);
-    return { text, links: this.#hasSame ? linksIn(state) : this.#links };
+    return { text, links: this.#hasSharedObjects ? linksIn(state) : this.#links };
   }
 
   fields(parent: Fields): void {
@@ -205,7 +205,9 @@ class StateScanner {
       const field = Object.getOwnPropertyDescriptor(parent, name)!;
       if (field.get !== undefined) {
         if (initialGetters.has(field.get)) continue;
-        if (this.#getters === "refuse") throw lossError(this.#what, `${pathText([...this.#path, name])} is a getter`);
+        if (this.#getterPolicy === "refuse") {
+          throw lossError(this.#what, `${pathText([...this.#path, name])} is a getter`);
+        }
         warnOfGetter([...this.#path, name], field.get, STATE_DESCRIPTION);
         setField(parent, name, parent[name]);
       }
@@ -229,18 +231,18 @@ class StateScanner {
   #visitObject(name: string | number, value: object): void {
     const path = this.#path;
     const seen = this.#seen ??= new Set();
-    if (!addNew(seen, value)) this.#hasSame = true;
+    if (!addNew(seen, value)) this.#hasSharedObjects = true;
     const prototype: unknown = Object.getPrototypeOf(value);
-    const isUsual = prototype === Object.prototype || prototype === Array.prototype || prototype === null;
-    if (path.push(name) === LEVELS_MAX) throw tooDeep(this.#what, path);
+    const hasPlainPrototype = prototype === Object.prototype || prototype === Array.prototype || prototype === null;
+    if (path.push(name) === LEVELS_MAX) throw tooDeepError(this.#what, path);
     if (prototype === null) ((this.#links ??= {}).bare ??= []).push([...path]);
-    if (!isUsual && !isForeign(prototype, Array.isArray(value) ? Array : Object)) this.#visitInstance(value);
+    if (!hasPlainPrototype && !isForeign(prototype, Array.isArray(value) ? Array : Object)) this.#visitInstance(value);
     else if (!Array.isArray(value)) this.fields(value as Fields);
     else {
       for (let at = 0; at < value.length; at++) this.#visitValue(value, at, value[at]);
-      const stray = strayKeyOf(value);
-      if (stray !== undefined) {
-        throw lossError(this.#what, `${pathText([...path, stray])} is a named field of an array`);
+      const nonIndexKey = nonIndexKeyOf(value);
+      if (nonIndexKey !== undefined) {
+        throw lossError(this.#what, `${pathText([...path, nonIndexKey])} is a named field of an array`);
       }
     }
     path.pop();
@@ -250,12 +252,12 @@ class StateScanner {
     this.#isPlain = false;
     const type = typeOfValue(value);
     if (type === MAP) {
-      this.#hasSkipped ||= [...(value as Map<unknown, unknown>).keys()].some((key) => typeof key === "object");
-    } else this.#hasSkipped ||= type?.hasCodec === true || isError(value);
+      this.#hasSkippedObjects ||= [...(value as Map<unknown, unknown>).keys()].some((key) => typeof key === "object");
+    } else this.#hasSkippedObjects ||= type?.hasCodec === true || isError(value);
     if (value instanceof Map || value instanceof Set) {
       const parts = [...value.values()];
       for (const [at, part] of parts.entries()) this.#visitValue(parts, at, part);
-    } else if (this.#getters === "refuse" && isError(value) && !hasOwnType(value)) {
+    } else if (this.#getterPolicy === "refuse" && isError(value) && !hasOwnType(value)) {
       // Replaying the events restores the error's class, but a snapshot would lose it.
       throw lossError(this.#what, `${pathText(this.#path)} is an error of a class that is not registered`);
     }
@@ -269,16 +271,16 @@ class StateScanner {
 function linksIn(state: object): ObjectLinks {
   const same: [Path, Path][] = [];
   const bare: Path[] = [];
-  const firstPlaces = new Map<object, Path>();
+  const firstPaths = new Map<object, Path>();
   const visit = (parent: object, parentPath: Path): void => {
     for (const name of Array.isArray(parent) ? parent.keys() : Object.keys(parent)) {
       const { value } = Object.getOwnPropertyDescriptor(parent, name)!;
       if (typeof value !== "object" || value === null) continue;
       const path = [...parentPath, name];
-      const first = firstPlaces.get(value);
+      const first = firstPaths.get(value);
       if (first !== undefined) same.push([first, path]);
       else {
-        firstPlaces.set(value, path);
+        firstPaths.set(value, path);
         if (Object.getPrototypeOf(value) === null) bare.push(path);
         visit(value, path);
       }

@@ -28,7 +28,7 @@ export class ActorTimers {
   /** The timers by due time. Replaced, cancelled and skipped timers are removed lazily. */
   readonly #queue: Heap<QueuedTimer> = new Heap<QueuedTimer>(isDueBefore);
   /** The times of due timers that remain after their handler ran, because it failed or called `leaveTimer`. */
-  #skipped: Map<string, number> | undefined;
+  #skippedDueTimes: Map<string, number> | undefined;
   /** The errors of async timer handlers that ran ahead of a message, kept for the timer's own delivery to report. */
   #failures: Map<string, { readonly failure: unknown }> | undefined;
   /**
@@ -36,7 +36,7 @@ export class ActorTimers {
    * message.
    */
   #queuedArrival: (Arrival & { readonly last: number }) | undefined;
-  #order = 0;
+  #nextOrder = 0;
 
   get size(): number {
     return this.#byName.size;
@@ -47,7 +47,7 @@ export class ActorTimers {
    * on come after it.
    */
   get mark(): number {
-    return this.#order;
+    return this.#nextOrder;
   }
 
   /** The latest time at which the mailbox's current message can have arrived, if that was recorded. */
@@ -61,7 +61,7 @@ export class ActorTimers {
    */
   recordArrivals(mailbox: Mailbox, now: number): void {
     if (this.arrivalIn(mailbox) !== undefined) return;
-    this.#queuedArrival = { mark: this.#order, sentAt: now, last: mailbox.taken + mailbox.queued };
+    this.#queuedArrival = { mark: this.#nextOrder, sentAt: now, last: mailbox.taken + mailbox.queued };
   }
 
   get(name: string): TimerRow | undefined {
@@ -89,10 +89,10 @@ export class ActorTimers {
   apply({ isDeleted, timers }: Turn): void {
     if (isDeleted) {
       this.#byName.clear();
-      this.#skipped = this.#failures = undefined;
+      this.#skippedDueTimes = this.#failures = undefined;
     }
     timers?.forEach((timer, name) => {
-      this.#skipped?.delete(name);
+      this.#skippedDueTimes?.delete(name);
       this.#failures?.delete(name);
       if (timer === undefined) this.#byName.delete(name);
       else this.#set(timer);
@@ -104,7 +104,7 @@ export class ActorTimers {
    * delivery still runs it.
    */
   skip(timer: TimerRow): void {
-    if (this.#byName.get(timer.name) === timer) (this.#skipped ??= new Map()).set(timer.name, timer.dueAt);
+    if (this.#byName.get(timer.name) === timer) (this.#skippedDueTimes ??= new Map()).set(timer.name, timer.dueAt);
   }
 
   /**
@@ -124,7 +124,7 @@ export class ActorTimers {
   /** The earliest timer that `skip` has not marked; undefined if that timer was set after `mark`. */
   firstDue(mark: number): TimerRow | undefined {
     for (let first; (first = this.#queue.peek()) !== undefined; this.#queue.pop()) {
-      if (this.#isWaiting(first)) return first.order < mark ? first.timer : undefined;
+      if (this.#isStillScheduled(first)) return first.order < mark ? first.timer : undefined;
     }
     return undefined;
   }
@@ -132,11 +132,11 @@ export class ActorTimers {
   #set(timer: TimerRow): void {
     this.#byName.set(timer.name, timer);
     if (timer.dueAt === AT_START) return;
-    if (this.#queue.size > 2 * this.#byName.size) this.#queue.retain((queued) => this.#isWaiting(queued));
-    this.#queue.push({ dueAt: timer.dueAt, order: this.#order++, timer });
+    if (this.#queue.size > 2 * this.#byName.size) this.#queue.retain((queued) => this.#isStillScheduled(queued));
+    this.#queue.push({ dueAt: timer.dueAt, order: this.#nextOrder++, timer });
   }
 
-  #isWaiting({ timer }: QueuedTimer): boolean {
-    return this.#byName.get(timer.name) === timer && this.#skipped?.get(timer.name) !== timer.dueAt;
+  #isStillScheduled({ timer }: QueuedTimer): boolean {
+    return this.#byName.get(timer.name) === timer && this.#skippedDueTimes?.get(timer.name) !== timer.dueAt;
   }
 }

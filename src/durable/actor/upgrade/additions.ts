@@ -39,21 +39,21 @@ export function reapplyAddition(state: object, { migration, index, paths }: Addi
   const encoded = encodeSnapshot(state);
   if (encoded === undefined) return undefined;
   const before = decodeFields(encoded.text, encoded.links);
-  const given = decodeFields(encoded.text, encoded.links);
+  const migrationInput = decodeFields(encoded.text, encoded.links);
   for (const path of paths) {
-    for (const fields of [before, given]) {
+    for (const fields of [before, migrationInput]) {
       Reflect.deleteProperty(valueAt(fields, path.slice(0, -1)) ?? {}, path.at(-1)!);
     }
   }
-  const after = tryMigration(migration, given, index);
+  const after = tryMigration(migration, migrationInput, index);
   if (after === undefined) return undefined;
   const conflict = firstChangedPath(before, after, []);
   if (conflict === undefined) return after;
   // The migration has changed an existing value. If it removes the field, or gives another value when it runs twice, it
   // is a conversion, such as a change of unit, and must not be reapplied.
   const value = valueAt(after, conflict);
-  const twice = valueAt(tryMigration(migration, copyOf(after), index), conflict);
-  if (value === undefined || uncheckedText(twice) !== uncheckedText(value)) return undefined;
+  const valueAfterSecondRun = valueAt(tryMigration(migration, copyOf(after), index), conflict);
+  if (value === undefined || uncheckedText(valueAfterSecondRun) !== uncheckedText(value)) return undefined;
   throw new Error(
     `migrations[${index}].state sets ${pathText(conflict)} to another value than the current methods do for the old ` +
       "events: convert those too, with `events` in the same migration",
@@ -71,13 +71,13 @@ function tryMigration(migration: Migration, fields: Fields, index: number): Fiel
 
 /** The path of the first value of `before` that is missing or different in `after`. Extra fields are ignored. */
 function firstChangedPath(before: unknown, after: unknown, path: Path): Path | undefined {
-  const isAlike = Array.isArray(before)
+  const hasSameShape = Array.isArray(before)
     ? Array.isArray(after) && after.length === before.length
     : isFields(before) && isFields(after);
-  if (!isAlike) return isEqual(before, after) ? undefined : path;
+  if (!hasSameShape) return isEqual(before, after) ? undefined : path;
   for (const name of Array.isArray(before) ? before.keys() : Object.keys(before as Fields)) {
-    const loss = firstChangedPath(valueAt(before, [name]), valueAt(after, [name]), [...path, name]);
-    if (loss !== undefined) return loss;
+    const changedPath = firstChangedPath(valueAt(before, [name]), valueAt(after, [name]), [...path, name]);
+    if (changedPath !== undefined) return changedPath;
   }
   return undefined;
 }

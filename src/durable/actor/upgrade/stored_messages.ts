@@ -53,22 +53,22 @@ export class StoredMessages {
       const stored: AnyMessage = decode(timer.text);
       const message = this.read(stored, timer.version ?? 0);
       if (message === stored) continue;
-      const own = timer.name === stored.type ? undefined : timer.name.slice(stored.type.length + 1);
+      const givenName = timer.name === stored.type ? undefined : timer.name.slice(stored.type.length + 1);
       const { version } = this;
       migrated.push([
         timer,
-        message && { ...timer, name: timerName(message.type, own), text: uncheckedText(message), version },
+        message && { ...timer, name: timerName(message.type, givenName), text: uncheckedText(message), version },
       ]);
     }
     if (migrated.length === 0) return undefined;
     const changes = new Map<string, TimerRow | undefined>(migrated.map(([{ name }]) => [name, undefined]));
-    const taken = new Set(timers.map(({ name }) => name).filter((name) => !changes.has(name)));
+    const usedNames = new Set(timers.map(({ name }) => name).filter((name) => !changes.has(name)));
     for (const [old, timer] of migrated) {
       if (timer === undefined) continue;
-      if (taken.has(timer.name)) {
+      if (usedNames.has(timer.name)) {
         throw new Error(`A migration turns the timer "${old.name}" into "${timer.name}", which the actor has already`);
       }
-      taken.add(timer.name);
+      usedNames.add(timer.name);
       changes.set(timer.name, timer);
     }
     return changes;

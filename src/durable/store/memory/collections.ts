@@ -8,20 +8,20 @@ import type { ActorWrites } from "../batch.ts";
 import { compareText } from "../key_range.ts";
 import type { CollectionRow, Span, StoredCollection } from "../rows.ts";
 
-interface Rows {
+interface CollectionRows {
   readonly byKey: Map<string, CollectionRow>;
   readonly keys: SortedSet;
 }
 
 /** The rows of collections in a `MemoryStore`, by entity id, collection and key. Its reads are those of `RowStore`. */
 export class MemoryCollections {
-  readonly #actors: Map<string, Map<string, Rows>> = new Map();
+  readonly #actors: Map<string, Map<string, CollectionRows>> = new Map();
 
   /** Applies the writes of a commit for one actor. */
   write(entityId: string, { isDeleted, collections }: ActorWrites): void {
     if (isDeleted) this.#actors.delete(entityId);
     if (collections === undefined) return;
-    const byName = this.#actors.get(entityId) ?? new Map<string, Rows>();
+    const byName = this.#actors.get(entityId) ?? new Map<string, CollectionRows>();
     this.#actors.set(entityId, byName);
     for (const [name, { isCleared, rows }] of collections) {
       const collection = (isCleared ? undefined : byName.get(name)) ?? { byKey: new Map(), keys: new SortedSet() };

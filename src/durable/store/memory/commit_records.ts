@@ -22,7 +22,7 @@ const SAVEPOINT = "savepoint cinema_step";
 const TRANSACTION_ENDED_CODES: readonly unknown[] = ["25P01", "3B001"];
 
 /** The step attempt that holds the lock on a commit record. */
-interface Holder {
+interface LockHolder {
   /**
    * Whether the attempt's commit is in flight. Before that, another caller can revoke the lock, and the attempt then
    * rolls back.
@@ -37,7 +37,7 @@ interface Holder {
  */
 export class MemoryCommitRecords implements CommitRecords {
   readonly #recordsOf: (entityId: string) => Map<string, IdempotencyRecord>;
-  readonly #holders: Map<string, Holder> = new Map();
+  readonly #holders: Map<string, LockHolder> = new Map();
 
   constructor(recordsOf: (entityId: string) => Map<string, IdempotencyRecord>) {
     this.#recordsOf = recordsOf;
@@ -48,37 +48,37 @@ export class MemoryCommitRecords implements CommitRecords {
     { signal, transaction }: TransactionAttempt,
   ): Promise<OpenCommitRecord | undefined> {
     const run = transaction && sqlRunnerOf(transaction);
-    if (run !== undefined && !await isInside(run(SAVEPOINT))) throw noTransactionError();
+    if (run !== undefined && !await isTransactionOpen(run(SAVEPOINT))) throw noTransactionError();
     const key = keyOf(rows);
     for (let other; (other = this.#holders.get(key)) !== undefined;) {
       // If this wait is aborted, revoke the other attempt's lock, as a server would time out a frozen transaction.
-      const forget = onAbort(signal, () => this.#evict(key));
+      const removeAbortListener = onAbort(signal, () => this.#revokeLock(key));
       await other.released.promise;
-      forget();
+      removeAbortListener();
       signal.throwIfAborted();
     }
     if (this.#isDecided(rows)) return undefined;
-    const holder: Holder = { isCommitting: false, released: Promise.withResolvers() };
+    const holder: LockHolder = { isCommitting: false, released: Promise.withResolvers() };
     this.#holders.set(key, holder);
-    let written = "";
+    let writtenOutcome = "";
     return {
       write: async (outcome) => {
         // Check the transaction now: PostgreSQL silently turns the `commit` of a failed transaction into a rollback.
-        if (run !== undefined && !await isInside(run(`release ${SAVEPOINT}`))) return false;
+        if (run !== undefined && !await isTransactionOpen(run(`release ${SAVEPOINT}`))) return false;
         if (this.#holders.get(key) !== holder) throw new Error("The transaction was aborted");
-        written = outcome;
+        writtenOutcome = outcome;
         return holder.isCommitting = true;
       },
       fail: () => Promise.resolve(this.#release(key, holder)),
       ended: (hasCommitted) => {
-        if (hasCommitted) this.#decide(rows, written);
+        if (hasCommitted) this.#decide(rows, writtenOutcome);
         this.#release(key, holder);
       },
     };
   }
 
   close(rows: CommitRecordRows, outcome: string): Promise<boolean> {
-    const isFree = this.#evict(keyOf(rows));
+    const isFree = this.#revokeLock(keyOf(rows));
     if (isFree && !this.#isDecided(rows)) this.#decide(rows, outcome);
     return Promise.resolve(isFree);
   }
@@ -95,20 +95,20 @@ export class MemoryCommitRecords implements CommitRecords {
   }
 
   /** Revokes the lock on a record, unless its holder is committing. Returns whether the record is now unlocked. */
-  #evict(key: string): boolean {
+  #revokeLock(key: string): boolean {
     const holder = this.#holders.get(key);
     if (holder?.isCommitting === false) this.#release(key, holder);
     return !this.#holders.has(key);
   }
 
-  #release(key: string, holder: Holder): void {
+  #release(key: string, holder: LockHolder): void {
     if (this.#holders.get(key) === holder) this.#holders.delete(key);
     holder.released.resolve();
   }
 }
 
 /** Awaits a savepoint statement, and returns `false` if its error shows that the step's transaction is not open. */
-function isInside(statement: Promise<unknown>): Promise<boolean> {
+function isTransactionOpen(statement: Promise<unknown>): Promise<boolean> {
   return statement.then(
     () => true,
     (error) => TRANSACTION_ENDED_CODES.includes(error?.code) ? false : Promise.reject(error),

@@ -59,12 +59,12 @@ export class MemoryRuns {
       .filter((row) => statuses.includes(row.status) && kindOf(row.stream) === kind)
       .filter((row) => row.startedAt >= since && compareRuns(row, before) < 0)
       .filter((row) => tag === undefined || JSON.parse(row.tags).includes(tag));
-    return newest([...found], limit);
+    return newestRuns([...found], limit);
   }
 }
 
 /** Returns the `limit` most recently started workflows, newest first. */
-export function newest(rows: readonly FoundRun[], limit: number): FoundRun[] {
+export function newestRuns(rows: readonly FoundRun[], limit: number): FoundRun[] {
   return rows.toSorted((a, b) => compareRuns(b, a)).slice(0, limit);
 }
 

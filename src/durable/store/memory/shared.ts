@@ -20,7 +20,7 @@ import {
 } from "../store.ts";
 import { storeTime } from "../store_time.ts";
 import { MemoryCodeVersions } from "./code_versions.ts";
-import { newest, tallyOf } from "./runs.ts";
+import { newestRuns, tallyOf } from "./runs.ts";
 import { MemoryShard, type MemoryStoreState } from "./shard.ts";
 
 /** The shards of a `MemoryStore` and the leases of their nodes. */
@@ -92,7 +92,7 @@ export class SharedMemory implements SharedStore {
 
   async findRuns(range: RunRange, statuses: readonly RunRow["status"][]): Promise<readonly FoundRun[]> {
     const all = await Promise.all(this.#shards.values().map((shard) => shard.findRuns(range, statuses)));
-    return newest(all.flat(), range.limit);
+    return newestRuns(all.flat(), range.limit);
   }
 
   async tallyRuns(range: RunRange, status: RunRow["status"]): Promise<RunTally> {
@@ -100,11 +100,11 @@ export class SharedMemory implements SharedStore {
   }
 
   async overdueKinds(): Promise<readonly string[]> {
-    const free = [...this.#shards.values()].filter(({ owned: { owner } }) =>
+    const unownedShards = [...this.#shards.values()].filter(({ owned: { owner } }) =>
       owner === undefined || !this.#isAlive(owner)
     );
-    const due = await Promise.all(free.map((shard) => shard.dueTimers(this.#now(), undefined)));
-    return [...new Set(free.filter((_, at) => due[at]!.length > 0).map(({ owned }) => owned.kind))];
+    const due = await Promise.all(unownedShards.map((shard) => shard.dueTimers(this.#now(), undefined)));
+    return [...new Set(unownedShards.filter((_, at) => due[at]!.length > 0).map(({ owned }) => owned.kind))];
   }
 
   async unfinishedKinds(): Promise<readonly string[]> {
@@ -149,7 +149,7 @@ export class SharedMemory implements SharedStore {
 }
 
 /** A shard's identity, its store's timeline, and a liveness check for nodes. */
-interface ShardSetting {
+interface ShardContext {
   readonly kind: string;
   readonly index: number;
   readonly timeline: string;
@@ -159,24 +159,24 @@ interface ShardSetting {
 /** A shard in memory that the nodes of a cluster can take and release. */
 class OwnedMemoryShard extends MemoryShard implements SharedShard {
   readonly id: string;
-  readonly #setting: ShardSetting;
+  readonly #context: ShardContext;
   #node: string | undefined;
   #version = 0;
 
-  constructor(storeState: MemoryStoreState, id: string, setting: ShardSetting) {
+  constructor(storeState: MemoryStoreState, id: string, setting: ShardContext) {
     super(storeState, id);
     this.id = id;
-    this.#setting = setting;
+    this.#context = setting;
   }
 
   get owned(): OwnedShard {
-    const { kind, index } = this.#setting;
+    const { kind, index } = this.#context;
     return { kind, index, epoch: this.owner.epoch, owner: this.#node, version: this.#version };
   }
 
   async take(node: string, { over, version = 0, isNewest = false }: TakeConditions = {}): Promise<TakeResult> {
     const { epoch } = this.owner;
-    const { lives, timeline } = this.#setting;
+    const { lives, timeline } = this.#context;
     const isOwned = this.#node !== undefined && this.#node !== node && epoch !== over && lives(this.#node);
     if (isOwned || (version < this.#version && !isNewest)) {
       return { owner: isOwned ? this.#node : undefined, epoch, version: this.#version };
@@ -187,7 +187,7 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   }
 
   override commit(claim: Claim, batch: Batch): Promise<Commit> {
-    return claim.timeline === this.#setting.timeline
+    return claim.timeline === this.#context.timeline
       ? super.commit(claim, batch)
       : Promise.resolve({ kind: "went-back" });
   }
@@ -198,8 +198,9 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   }
 
   override moveCursor(projection: string, id: number, claim?: Claim): Promise<void> {
-    const holds = claim === undefined || (claim.id === this.owner.id && claim.timeline === this.#setting.timeline);
-    return holds ? super.moveCursor(projection, id) : Promise.resolve();
+    const isClaimValid = claim === undefined ||
+      (claim.id === this.owner.id && claim.timeline === this.#context.timeline);
+    return isClaimValid ? super.moveCursor(projection, id) : Promise.resolve();
   }
 
   release({ id }: Claim): Promise<void> {

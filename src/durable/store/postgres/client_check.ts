@@ -9,9 +9,9 @@ import { PgClient } from "./pg_client.ts";
 import { isBeforeVersion4, PostgresJs } from "./postgres_js_client.ts";
 import { storeError } from "./store_error.ts";
 
-const REMEDY = 'pass what postgres() of "npm:postgres" returns, or a Pool of "npm:pg"';
+const CLIENT_ADVICE = 'pass what postgres() of "npm:postgres" returns, or a Pool of "npm:pg"';
 
-const VERSION_3 =
+const VERSION_3_ERROR_TEXT =
   'Cannot use version 3 of "npm:postgres": it does not tell the store when a commit has not reached the ' +
   'standby, so a failover could lose an answered change. Install version 4 or later, or pass a Pool of "npm:pg"';
 
@@ -21,7 +21,7 @@ export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient
   const { unsafe, savepoint, query, totalCount } = (value ?? {}) as Record<string, unknown>;
   if (typeof unsafe === "function") {
     if (typeof savepoint === "function") throw unsupportedClientError("a transaction");
-    if (isBeforeVersion4(client as PostgresJsClient)) throw new TypeError(VERSION_3);
+    if (isBeforeVersion4(client as PostgresJsClient)) throw new TypeError(VERSION_3_ERROR_TEXT);
     return new PostgresJs(client as PostgresJsClient);
   }
   if (typeof query === "function") {
@@ -34,7 +34,7 @@ export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient
 }
 
 /** Test values that a client's custom parsers and transforms are likely to alter. */
-const SAMPLES = [' {"snake_case":"2001-02-03T04:05:06Z"} ', "42", "", null, "9007199254740991"] as const;
+const ECHO_SAMPLES = [' {"snake_case":"2001-02-03T04:05:06Z"} ', "42", "", null, "9007199254740991"] as const;
 
 /**
  * Checks that values arrive as they were sent, and errors with the server's code.
@@ -43,9 +43,9 @@ const SAMPLES = [' {"snake_case":"2001-02-03T04:05:06Z"} ', "42", "", null, "900
  */
 export async function checkClient(client: AnyPostgresClient, database: StatementRunner): Promise<void> {
   const echo = "select $1::text, $2::text, $3::text, $4::text, $5::text::bigint";
-  const [row] = await database.ask("open a store", echo, SAMPLES);
+  const [row] = await database.ask("open a store", echo, ECHO_SAMPLES);
   const isUnchanged = (sample: string | null, value: unknown): boolean => sample === (value ? `${value}` : value);
-  const isSame = Array.isArray(row) && SAMPLES.every((sample, at) => isUnchanged(sample, row[at]));
+  const isSame = Array.isArray(row) && ECHO_SAMPLES.every((sample, at) => isUnchanged(sample, row[at]));
   if (!isSame) throw unsupportedClientError("a client that changes the values of rows");
   // Skip the error test for the two known clients, because it would add an error to the server's log at each start.
   if (client.isKnown) return;
@@ -64,5 +64,5 @@ export function warningsAbout({ lacks }: AnyPostgresClient): readonly string[] {
 }
 
 function unsupportedClientError(what: string): TypeError {
-  return new TypeError(`Cannot use ${what} as a PostgreSQL client: ${REMEDY}`);
+  return new TypeError(`Cannot use ${what} as a PostgreSQL client: ${CLIENT_ADVICE}`);
 }

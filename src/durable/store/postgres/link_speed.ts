@@ -29,7 +29,7 @@ export class UploadTimeouts {
   readonly #baseTimeoutMs: number;
   readonly #onSlow: () => void;
   /** How many large statements have timed out one after another, and the last of them. */
-  #timeouts = 0;
+  #consecutiveTimeouts = 0;
   #lastTimeout: Transfer | undefined;
   #slowUntil = -Infinity;
 
@@ -44,26 +44,26 @@ export class UploadTimeouts {
    * timeouts, because a single one may have been caused by a failover.
    */
   timeoutFor(length: number, now: number): number {
-    if (now > this.#slowUntil) this.#timeouts = 0;
-    const rate = Math.max(UPLOAD_RATE.fast / 4 ** Math.max(0, this.#timeouts - 1), UPLOAD_RATE.least);
+    if (now > this.#slowUntil) this.#consecutiveTimeouts = 0;
+    const rate = Math.max(UPLOAD_RATE.fast / 4 ** Math.max(0, this.#consecutiveTimeouts - 1), UPLOAD_RATE.least);
     return this.#baseTimeoutMs + length / rate;
   }
 
   /** Records that a statement timed out. Statements that were in flight together count as one timeout. */
   timedOut(upload: Transfer): void {
     if (upload.length < LARGE_TRANSFER_LENGTH || upload.sentAt < (this.#lastTimeout?.endedAt ?? -Infinity)) return;
-    this.#timeouts++;
+    this.#consecutiveTimeouts++;
     this.#lastTimeout = upload;
     this.#slowUntil = upload.endedAt + SLOW_PERIOD_MS.uploads;
   }
 
   /** Records that a statement succeeded, and updates whether the link counts as slow. */
   succeeded({ length, sentAt, endedAt }: Transfer): void {
-    if (length < LARGE_TRANSFER_LENGTH || this.#timeouts === 0) return;
+    if (length < LARGE_TRANSFER_LENGTH || this.#consecutiveTimeouts === 0) return;
     const lateMs = endedAt - sentAt - length / UPLOAD_RATE.fast;
-    const wasFailover = this.#timeouts === 1 && length >= this.#lastTimeout!.length;
-    if (lateMs < 0 || wasFailover) this.#timeouts = 0;
-    else if (lateMs > this.#baseTimeoutMs && this.#timeouts > 1) {
+    const wasFailover = this.#consecutiveTimeouts === 1 && length >= this.#lastTimeout!.length;
+    if (lateMs < 0 || wasFailover) this.#consecutiveTimeouts = 0;
+    else if (lateMs > this.#baseTimeoutMs && this.#consecutiveTimeouts > 1) {
       this.#slowUntil = endedAt + SLOW_PERIOD_MS.uploads;
       this.#onSlow();
     }

@@ -37,13 +37,13 @@ interface PoolClient extends Emitter, Pick<PgPool, "query"> {
 }
 
 /** The transaction status of a connection without a transaction. */
-const IDLE = "I";
+const IDLE_STATUS = "I";
 
 /** Leaves every value as the server has sent it, whatever parsers the program has set. */
-const AS_TEXT = { getTypeParser: () => (text: string): string => text };
+const TEXT_TYPE_PARSERS = { getTypeParser: () => (text: string): string => text };
 
 /** The longest timeout that a timer can have. */
-const NEVER_MS = 2 ** 31 - 1;
+const TIMER_DELAY_MAX_MS = 2 ** 31 - 1;
 
 /** Takes connections from a pool of `npm:pg`. */
 export class PgClient implements AnyPostgresClient {
@@ -54,9 +54,9 @@ export class PgClient implements AnyPostgresClient {
   readonly #pool: Pool;
   /** Whether the program has set a `query_timeout`, as an option or in the URL. */
   readonly #hasQueryTimeout: boolean;
-  readonly #names: Map<string, string> = new Map();
+  readonly #statementNames: Map<string, string> = new Map();
   /** When each client was first seen connecting. */
-  readonly #connecting: WeakMap<PoolClient, number> = new WeakMap();
+  readonly #connectingSince: WeakMap<PoolClient, number> = new WeakMap();
   /** Without a listener, an error on a connection would end the process. The pool replaces the connection. */
   readonly #onError = (): void => {};
 
@@ -84,7 +84,9 @@ export class PgClient implements AnyPostgresClient {
     for (;;) {
       const client = await this.#checkOut();
       this.#detectMissingInternals(client);
-      if ((client.getTransactionStatus?.() ?? IDLE) === IDLE) return this.#connectionOf(client, isSession);
+      if ((client.getTransactionStatus?.() ?? IDLE_STATUS) === IDLE_STATUS) {
+        return this.#connectionOf(client, isSession);
+      }
       // Destroy the connection: the application released it in an open transaction, which nothing else would end.
       client.release(true);
     }
@@ -93,8 +95,8 @@ export class PgClient implements AnyPostgresClient {
   endHungConnects(now: number, ms: number): void {
     for (const client of this.#pool._clients ?? []) {
       if (!client._connecting) continue;
-      const since = this.#connecting.get(client);
-      if (since === undefined) this.#connecting.set(client, now);
+      const since = this.#connectingSince.get(client);
+      if (since === undefined) this.#connectingSince.set(client, now);
       else if (now - since >= ms) client.connection?.stream?.destroy?.();
     }
   }
@@ -105,13 +107,13 @@ export class PgClient implements AnyPostgresClient {
 
   /** Checks out a client, and adds its error listener synchronously: it can fail before any microtask runs. */
   #checkOut(): Promise<PoolClient> {
-    const listening = (client: PoolClient): PoolClient => {
+    const addErrorListener = (client: PoolClient): PoolClient => {
       client.on("error", this.#onError);
       return client;
     };
-    if (!this.isKnown) return this.#pool.connect!().then(listening);
+    if (!this.isKnown) return this.#pool.connect!().then(addErrorListener);
     return new Promise((resolve, reject) => {
-      this.#pool.connect!((error, client) => error ? reject(error) : resolve(listening(client!)));
+      this.#pool.connect!((error, client) => error ? reject(error) : resolve(addErrorListener(client!)));
     });
   }
 
@@ -127,19 +129,19 @@ export class PgClient implements AnyPostgresClient {
   }
 
   #connectionOf(client: PoolClient, isSession: boolean): ReservedConnection {
-    let unconfirmed: string | undefined;
+    let notDurableReason: string | undefined;
     const onNotice = (notice: unknown): void => {
-      if (isStandbyWaitCancelled(notice)) unconfirmed = NOT_DURABLE_REASONS.standby;
+      if (isStandbyWaitCancelled(notice)) notDurableReason = NOT_DURABLE_REASONS.standby;
     };
     const onReady = ({ status }: { readonly status: string }): void => {
-      if (status !== IDLE && !isSession) unconfirmed = NOT_DURABLE_REASONS.transaction;
+      if (status !== IDLE_STATUS && !isSession) notDurableReason = NOT_DURABLE_REASONS.transaction;
     };
     client.on("notice", onNotice);
     client.connection?.on("readyForQuery", onReady);
     return {
       run: async (...statement) => {
         const rows = await this.#query(client, ...statement);
-        if (unconfirmed !== undefined) throw new Error(unconfirmed);
+        if (notDurableReason !== undefined) throw new Error(notDurableReason);
         return rows;
       },
       release: () => {
@@ -162,11 +164,11 @@ export class PgClient implements AnyPostgresClient {
       text,
       values: [...values],
       rowMode: "array" as const,
-      types: AS_TEXT,
+      types: TEXT_TYPE_PARSERS,
       // A text without parameters may hold several statements, which cannot be prepared and have several results.
       ...isPrepared && values.length > 0 ? { name: this.#nameOf(text) } : {},
       // Override the application's query timeout: the store has its own, and an import needs more time.
-      ...this.#hasQueryTimeout ? { "query_timeout": NEVER_MS } : {},
+      ...this.#hasQueryTimeout ? { "query_timeout": TIMER_DELAY_MAX_MS } : {},
     };
     return ((await on.query(query)).rows ?? []) as readonly PostgresRow[];
   }
@@ -176,8 +178,8 @@ export class PgClient implements AnyPostgresClient {
    * statement with this name, which must then be the same statement.
    */
   #nameOf(text: string): string {
-    let name = this.#names.get(text);
-    if (name === undefined) this.#names.set(text, name = `cinema_${digest(text)}`);
+    let name = this.#statementNames.get(text);
+    if (name === undefined) this.#statementNames.set(text, name = `cinema_${digest(text)}`);
     return name;
   }
 }

@@ -4,13 +4,13 @@
  * @module
  */
 
-import { NO_ID } from "./chain.ts";
+import { NO_TRANSACTION_ID } from "./chain.ts";
 
 /** Marks a file as a store of Cinema: "CINE". */
 export const APPLICATION_ID = 0x43494e45;
 
 /** SQL for operators that restores the pointer map, which erasing needs. On Deno, `vacuum` needs all permissions. */
-export const RESTORE_MAP = "pragma auto_vacuum = incremental; vacuum;";
+export const RESTORE_POINTER_MAP = "pragma auto_vacuum = incremental; vacuum;";
 
 const FORMAT_1: readonly string[] = [
   // The current writer's fencing token (`epoch`, `claim`), and the number of stored turns (`position`).
@@ -40,7 +40,7 @@ const FORMAT_1: readonly string[] = [
 ];
 
 const FORMAT_2: readonly string[] = [
-  `alter table shard add column chain text not null default '${NO_ID}'`,
+  `alter table shard add column chain text not null default '${NO_TRANSACTION_ID}'`,
 
   "alter table timer add column version integer not null default 0",
   "alter table timer add column tries integer not null default 0",

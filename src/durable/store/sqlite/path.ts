@@ -3,12 +3,12 @@
  * @module
  */
 
-const MEMORY = "use MemoryStore for a store in memory";
+const MEMORY_STORE_ADVICE = "use MemoryStore for a store in memory";
 
 /** Common path mistakes, such as unexpanded shell syntax. Taken literally, they would silently open an empty store. */
-const MISTAKES: readonly (readonly [pattern: RegExp, why: string])[] = [
+const PATH_MISTAKES: readonly (readonly [pattern: RegExp, why: string])[] = [
   [/^$/, "it is empty"],
-  [/^:memory:$/, MEMORY],
+  [/^:memory:$/, MEMORY_STORE_ADVICE],
   [/\0/, "it contains \\0"],
   [/^\s|\s$/, "it begins or ends with white space; trim it"],
   [/^(["'`“‘]).*["'`”’]$|^"|"$/s, "it is in quotes; remove them"],
@@ -35,13 +35,13 @@ export function pathOf(given: string | URL): string {
     throw new TypeError(`Cannot use a ${scheme ?? (given as URL).protocol} URL as a file: ${remedy}`);
   }
   const path = /^file:/i.test(text) ? pathOfUrl(text) : text;
-  const mistake = MISTAKES.find(([pattern]) => pattern.test(path));
+  const mistake = PATH_MISTAKES.find(([pattern]) => pattern.test(path));
   if (mistake !== undefined) throw invalidPathError(text, mistake[1]);
   return path;
 }
 
 function pathOfUrl(url: string): string {
-  if (url.slice("file:".length).startsWith(":memory:")) throw invalidPathError(url, MEMORY);
+  if (url.slice("file:".length).startsWith(":memory:")) throw invalidPathError(url, MEMORY_STORE_ADVICE);
   if (!/^file:([/\\]|[a-z]:)/i.test(url)) {
     throw invalidPathError(url, 'a file: URL is absolute; remove "file:" for a relative path');
   }

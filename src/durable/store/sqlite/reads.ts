@@ -28,7 +28,7 @@ const REQUESTS_MAX = 8;
 export class ReadBatcher {
   readonly #thread: SqliteThread;
   #waiting: PendingRead[] = [];
-  #requests = 0;
+  #requestsInFlight = 0;
 
   /** `thread` must already have its statements prepared. */
   constructor(thread: SqliteThread) {
@@ -39,8 +39,8 @@ export class ReadBatcher {
   ask(queries: readonly ThreadQuery[]): Promise<readonly string[]> {
     return new Promise((resolve, reject) => {
       const isFirst = this.#waiting.push({ queries, resolve, reject }) === 1;
-      if (!isFirst || this.#requests === REQUESTS_MAX) return;
-      this.#requests++;
+      if (!isFirst || this.#requestsInFlight === REQUESTS_MAX) return;
+      this.#requestsInFlight++;
       // Deferred, so that other reads of the same tick join the request.
       queueInRootContext(() => void this.#run());
     });
@@ -48,18 +48,18 @@ export class ReadBatcher {
 
   async #run(): Promise<void> {
     while (this.#waiting.length > 0) {
-      const asked = this.#waiting;
+      const batch = this.#waiting;
       this.#waiting = [];
       let settled = 0;
       try {
-        const results = await this.#thread.ask("read", JSON.stringify(asked.map(({ queries }) => queries)));
-        for (const texts of results) asked[settled++]!.resolve(texts);
+        const results = await this.#thread.ask("read", JSON.stringify(batch.map(({ queries }) => queries)));
+        for (const texts of results) batch[settled++]!.resolve(texts);
       } catch (error) {
-        asked[settled++]!.reject(error);
+        batch[settled++]!.reject(error);
       }
       // The remaining reads did not fit into the reply, or came after one that failed.
-      if (settled < asked.length) this.#waiting = [...asked.slice(settled), ...this.#waiting];
+      if (settled < batch.length) this.#waiting = [...batch.slice(settled), ...this.#waiting];
     }
-    this.#requests--;
+    this.#requestsInFlight--;
   }
 }

@@ -5,9 +5,9 @@
  */
 
 import { warn } from "../../../base/log.ts";
-import { ADD_LINK } from "./chain.ts";
+import { ADD_CHAIN_LINK } from "./chain.ts";
 import { eraseStep } from "./eraser.ts";
-import { RESTORE_MAP } from "./formats.ts";
+import { RESTORE_POINTER_MAP } from "./formats.ts";
 import type { RawDatabaseFile } from "./raw_file.ts";
 import { withFileErrors } from "./store_error.ts";
 import type { SqliteThread } from "./thread.ts";
@@ -19,7 +19,7 @@ export async function shrinkFile(thread: SqliteThread, signal: AbortSignal): Pro
     const free = parseInt(await thread.ask("query", "pragma freelist_count"));
     if (free === 0 || free >= freeBefore) return;
     freeBefore = free;
-    await thread.ask("run", ["begin immediate", "pragma incremental_vacuum(1000)", ADD_LINK, "commit"]);
+    await thread.ask("run", ["begin immediate", "pragma incremental_vacuum(1000)", ADD_CHAIN_LINK, "commit"]);
   }
 }
 
@@ -33,7 +33,7 @@ export async function eraseFile(thread: SqliteThread, file: RawDatabaseFile, sig
   }
   if (next === "impossible") {
     // Warn, because disabled `auto_vacuum` prevents erasing permanently, unlike a reader that blocks a checkpoint.
-    const remedy = `Close the store, and run this with the sqlite3 shell: ${RESTORE_MAP}`;
+    const remedy = `Close the store, and run this with the sqlite3 shell: ${RESTORE_POINTER_MAP}`;
     warn(
       "not-erased",
       file.path,
@@ -42,6 +42,6 @@ export async function eraseFile(thread: SqliteThread, file: RawDatabaseFile, sig
   }
   if (next !== "done") return false;
   // A commit invalidates the page caches of other connections, and its checkpoint syncs the zeroed bytes to disk.
-  await thread.ask("run", [ADD_LINK]);
+  await thread.ask("run", [ADD_CHAIN_LINK]);
   return await thread.ask("emptyLog");
 }

@@ -6,7 +6,7 @@
 import { unixMs } from "../../../base/clock.ts";
 import { ignore } from "../../../base/waiting/ignore.ts";
 import { StoreError } from "../../common/errors.ts";
-import { compactActors, type Compaction, compactionOf, type CompactOptions } from "../compaction.ts";
+import { compactActors, type Compaction, compactionResultOf, type CompactOptions } from "../compaction.ts";
 import type { Backend, ProgressOptions, Store } from "../store.ts";
 import { SqliteEngine } from "./engine.ts";
 import { RawDatabaseFile } from "./raw_file.ts";
@@ -63,9 +63,9 @@ export class SqliteStore implements Store {
   readonly #engine: SqliteEngine;
   readonly #file: RawDatabaseFile;
   /** Aborted when the store is closed. */
-  readonly #closed: AbortController = new AbortController();
+  readonly #closeController: AbortController = new AbortController();
   /** The backups, exports and erasures in progress. */
-  readonly #running: Set<Promise<unknown>> = new Set();
+  readonly #runningOperations: Set<Promise<unknown>> = new Set();
   #importing: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
@@ -144,9 +144,9 @@ export class SqliteStore implements Store {
    */
   async backup(path: string | URL, options?: ProgressOptions): Promise<void> {
     const target = pathOf(path);
-    const transfer = this.#transfer(options);
+    const transfer = this.#transferContext(options);
     transfer.signal.throwIfAborted();
-    await this.#beforeClose(writeBackup(target, transfer));
+    await this.#trackUntilDone(writeBackup(target, transfer));
   }
 
   /**
@@ -167,7 +167,7 @@ export class SqliteStore implements Store {
    * ```
    */
   export(): ReadableStream<Uint8Array<ArrayBuffer>> {
-    return exportStream(this.#transfer(undefined), (ended) => this.#beforeClose(ended));
+    return exportStream(this.#transferContext(undefined), (ended) => this.#trackUntilDone(ended));
   }
 
   /**
@@ -193,7 +193,7 @@ export class SqliteStore implements Store {
   import(lines: ReadableStream<Uint8Array>, options: ProgressOptions = {}): Promise<void> {
     // Imports share a staging table, so they run one at a time.
     const commit = () => this.#engine.endImport();
-    const imported = this.#importing.then(() => importStream(lines, this.#transfer(options), commit));
+    const imported = this.#importing.then(() => importStream(lines, this.#transferContext(options), commit));
     this.#importing = imported.catch(ignore("Its caller gets the error"));
     return imported;
   }
@@ -226,12 +226,12 @@ export class SqliteStore implements Store {
     let isErased: boolean;
     try {
       await shrinkFile(this.#thread, ended);
-      isErased = await this.#beforeClose(eraseFile(this.#thread, this.#file, ended));
+      isErased = await this.#trackUntilDone(eraseFile(this.#thread, this.#file, ended));
     } catch (error) {
       ended.throwIfAborted();
       throw storeError(`Cannot compact ${this.#path}`, error);
     }
-    return { ...await compactionOf(this.#engine), isErased };
+    return { ...await compactionResultOf(this.#engine), isErased };
   }
 
   /**
@@ -257,8 +257,8 @@ export class SqliteStore implements Store {
 
   async #close(): Promise<void> {
     const error = new StoreError("closed", `Cannot use ${this.#path}: the store is closed`);
-    this.#closed.abort(error);
-    await Promise.allSettled(this.#running);
+    this.#closeController.abort(error);
+    await Promise.allSettled(this.#runningOperations);
     try {
       await this.#thread.close(error);
     } catch (cause) {
@@ -269,22 +269,24 @@ export class SqliteStore implements Store {
     }
   }
 
-  #transfer(options: ProgressOptions | undefined): Transfer {
+  #transferContext(options: ProgressOptions | undefined): Transfer {
     const { signal, onProgress } = options ?? {};
     return { thread: this.#thread, path: this.#path, signal: this.#withCloseSignal(signal), onProgress };
   }
 
   #withCloseSignal(signal: AbortSignal | undefined): AbortSignal {
-    return signal === undefined ? this.#closed.signal : AbortSignal.any([this.#closed.signal, signal]);
+    return signal === undefined
+      ? this.#closeController.signal
+      : AbortSignal.any([this.#closeController.signal, signal]);
   }
 
   /** Makes `close` wait for an operation, which closing aborts. */
-  async #beforeClose<T>(running: Promise<T>): Promise<T> {
-    this.#running.add(running);
+  async #trackUntilDone<T>(running: Promise<T>): Promise<T> {
+    this.#runningOperations.add(running);
     try {
       return await running;
     } finally {
-      this.#running.delete(running);
+      this.#runningOperations.delete(running);
     }
   }
 }

@@ -18,7 +18,7 @@ import {
 import { SqliteError } from "./thread.ts";
 
 /** The `StoreError` reason and message for each SQLite result code. */
-const BY_CODE: Readonly<Record<number, readonly [reason: StoreErrorReason, text: string]>> = {
+const REASON_BY_RESULT_CODE: Readonly<Record<number, readonly [reason: StoreErrorReason, text: string]>> = {
   [SQLITE_BUSY]: ["locked", "it is already open, in this process or in another one"],
   [SQLITE_LOCKED]: ["locked", "it is already open, in this process or in another one"],
   [SQLITE_READONLY]: ["read-only", "the file or its folder is read-only"],
@@ -28,7 +28,7 @@ const BY_CODE: Readonly<Record<number, readonly [reason: StoreErrorReason, text:
 };
 
 /** For errors from outside SQLite: by error name or system error code. */
-const BY_NAME: Readonly<Record<string, StoreErrorReason>> = {
+const REASON_BY_ERROR_NAME: Readonly<Record<string, StoreErrorReason>> = {
   AlreadyExists: "exists",
   Damaged: "damaged",
   EACCES: "read-only",
@@ -48,7 +48,8 @@ export function storeError(action: string, cause: unknown): StoreError {
     const reason = cause instanceof Error && cause.name === "Invalid" ? "invalid" : "unreadable";
     return new StoreError(reason, `${action}: ${textOf(cause)}`, { cause });
   }
-  const [reason, text] = BY_CODE[primaryCode(cause.code)] ?? [BY_NAME[cause.kind] ?? "unreadable", cause.message];
+  const [reason, text] = REASON_BY_RESULT_CODE[primaryCode(cause.code)] ??
+    [REASON_BY_ERROR_NAME[cause.kind] ?? "unreadable", cause.message];
   return new StoreError(reason, `${action}: ${text}`, { cause });
 }
 

@@ -7,7 +7,7 @@ import type { ActorWrites } from "../batch.ts";
 import type { RowWrites } from "../rows.ts";
 import { NO_TAGS } from "../runs.ts";
 import { DELETED, kindOf } from "../turn.ts";
-import { NUMBERS, type Statement } from "./statements.ts";
+import { type Statement, STATEMENT_NUMBERS } from "./statements.ts";
 
 /**
  * The number of values after which a chunk is encoded. An ordinary full batch has fewer, but the turn of a workflow
@@ -36,22 +36,22 @@ export class TransactionEncoder {
   }
 
   add(name: Statement, ...parameters: readonly (string | number)[]): this {
-    return this.#add(`${NUMBERS[name]}`, parameters);
+    return this.#add(`${STATEMENT_NUMBERS[name]}`, parameters);
   }
 
   /** Adds a statement that must change a row, or the transaction is rolled back. */
   mustAdd(name: Statement, ...parameters: readonly (string | number)[]): this {
-    return this.#add(`${NUMBERS[name]}!`, parameters);
+    return this.#add(`${STATEMENT_NUMBERS[name]}!`, parameters);
   }
 
   /** Adds a query for the value that {@linkcode TransactionEncoder.addForSelected} uses. */
   select(name: Statement, ...parameters: readonly (string | number)[]): this {
-    return this.#add(`${NUMBERS[name]}=`, parameters);
+    return this.#add(`${STATEMENT_NUMBERS[name]}=`, parameters);
   }
 
   /** Adds a statement whose first parameter is the value that was selected last. */
   addForSelected(name: Statement, ...parameters: readonly (string | number)[]): this {
-    return this.#add(`${NUMBERS[name]}+`, parameters);
+    return this.#add(`${STATEMENT_NUMBERS[name]}+`, parameters);
   }
 
   #add(number: string, parameters: readonly (string | number)[]): this {

@@ -4,7 +4,7 @@
  */
 
 import { ignore } from "../../../base/waiting/ignore.ts";
-import { IMPORT_STEP_BYTES, readImport } from "../import_source.ts";
+import { IMPORT_CHUNK_BYTES, readImport } from "../import_source.ts";
 import { storeError } from "./store_error.ts";
 import type { SqliteThread } from "./thread.ts";
 
@@ -93,7 +93,7 @@ export async function importStream(
   commit: () => Promise<void>,
 ): Promise<void> {
   /** Aborts reading as soon as a line is rejected, even while waiting for the source's next chunk. */
-  const refused = new AbortController();
+  const stagingFailed = new AbortController();
   let chunks: Uint8Array[] = [];
   let waitingBytes = 0;
   /** Pending while the thread stages chunks. Each request waits for the disk, so new chunks are batched meanwhile. */
@@ -112,14 +112,14 @@ export async function importStream(
   }
 
   try {
-    for await (const bytes of readImport(lines, AbortSignal.any([signal, refused.signal]))) {
+    for await (const bytes of readImport(lines, AbortSignal.any([signal, stagingFailed.signal]))) {
       chunks.push(bytes);
       waitingBytes += bytes.length;
       if (staging === undefined) {
         staging = stage();
-        staging.catch((error) => refused.abort(error));
+        staging.catch((error) => stagingFailed.abort(error));
       }
-      if (waitingBytes >= IMPORT_STEP_BYTES) await staging;
+      if (waitingBytes >= IMPORT_CHUNK_BYTES) await staging;
     }
     await staging;
     signal.throwIfAborted();

@@ -6,7 +6,7 @@
 import type { EveryField } from "../../common/optional.ts";
 import { checkNumber } from "../../../base/options/check_number.ts";
 import { refuseUnknown } from "../../../base/options/check_options.ts";
-import { OPTIONS } from "../../common/known_options.ts";
+import { KNOWN_OPTIONS } from "../../common/known_options.ts";
 import type { StepContext, StepOptions } from "./code.ts";
 
 /**
@@ -69,7 +69,7 @@ export function checkStepDefaults(kind: string, steps: StepDefaults = {}): StepD
   if (typeof steps !== "object" || steps === null) {
     throw new TypeError(`Cannot host "${kind}": steps must be an object, such as { tries: 3 }`);
   }
-  refuseUnknown(OPTIONS.steps, steps);
+  refuseUnknown(KNOWN_OPTIONS.steps, steps);
   const { tries, timeout, backoff, around } = steps;
   if (tries !== undefined) checkNumber(`steps.tries of "${kind}"`, tries, { min: 1, isWhole: true, orInfinity: true });
   if (timeout !== undefined) checkNumber(`steps.timeout of "${kind}"`, timeout, { above: 0, orInfinity: true });

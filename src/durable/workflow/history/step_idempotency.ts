@@ -9,7 +9,7 @@
  * @module
  */
 
-import { EVERY_ACTOR } from "../../store/ended_steps.ts";
+import { ANY_ENTITY_ID } from "../../store/ended_steps.ts";
 import type { IdempotencyRecordId } from "../../store/turn.ts";
 import { type Command, hasUndo, undoIdOf } from "./commands.ts";
 import { type HistoryView, isTerminated } from "./lifecycle.ts";
@@ -39,5 +39,5 @@ export function interruptedIdempotencyRecords(history: HistoryView): Idempotency
   // begun.
   const undoing = steps.filter((step) => hasUndo(step) && !undone.has(step.name) && ownsIdempotencyRecords(step, true));
   const keys = [...running.map(({ id }) => id), ...undoing.map(({ id }) => undoIdOf(id))];
-  return keys.map((id) => ({ stream: EVERY_ACTOR, id }));
+  return keys.map((id) => ({ stream: ANY_ENTITY_ID, id }));
 }

@@ -5,7 +5,7 @@
 
 import { RUN_ERROR_LENGTH_MAX } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
-import { type FoundRun, isEnded, NO_TAGS, type RunChange, type RunRow, UNFINISHED } from "../../store/runs.ts";
+import { type FoundRun, isEnded, NO_TAGS, type RunChange, type RunRow, UNFINISHED_STATUSES } from "../../store/runs.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Hold } from "../history/history.ts";
 import { type HistoryView, holdOf, isPaused, outcomeOf } from "../history/lifecycle.ts";
@@ -24,7 +24,7 @@ interface FilterFlag {
 
 /** The flags, by their names in a filter. Their tags are stored. */
 export const FILTER_FLAGS: Readonly<Record<"isPaused" | "isFailing", FilterFlag>> = {
-  isPaused: { tag: "paused", statuses: UNFINISHED },
+  isPaused: { tag: "paused", statuses: UNFINISHED_STATUSES },
   isFailing: { tag: "failing", statuses: ["running", "undoing"] },
 };
 

@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../../../src/durable/common/limits.ts";
-import { encodeKey, END } from "../../../../src/durable/store/row_keys.ts";
+import { AFTER_ALL_KEYS, encodeKey } from "../../../../src/durable/store/row_keys.ts";
 import type { RowStore, Span } from "../../../../src/durable/store/rows.ts";
 import type { ExclusiveStore } from "../../../../src/durable/store/store.ts";
 import type { Turn } from "../../../../src/durable/store/turn.ts";
@@ -21,7 +21,7 @@ export function rowsTurn(entityId: string, name: string, texts: [string, string 
   return turn(entityId, { state: state("{}"), collections: new Map([[name, { isCleared, rows }]]) });
 }
 
-const ALL: Span = { low: "", high: END, isReverse: false, limit: PAGE_ROWS };
+const ALL: Span = { low: "", high: AFTER_ALL_KEYS, isReverse: false, limit: PAGE_ROWS };
 const [A, B, C, D] = ["a", "b", "c", "d"].map(encodeKey) as [string, string, string, string];
 
 async function textsIn(engine: RowStore, entityId: string, name: string, span: Partial<Span> = {}, max = PAGE_LENGTH) {

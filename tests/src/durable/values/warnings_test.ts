@@ -4,7 +4,7 @@
 // deno-lint-ignore-file no-explicit-any
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { ActorSystem, registerClass } from "../../../../mod.ts";
-import { TURNS_PER_SCAN } from "../../../../src/durable/actor/limits.ts";
+import { TURNS_PER_GETTER_SCAN } from "../../../../src/durable/actor/limits.ts";
 import { Collection, DurableActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 
 type Turn = (state: any, rows: Collection<string, any>) => unknown;
@@ -109,7 +109,7 @@ Deno.test("a symbol in a new object of a large state is warned of, unless it is 
 
 Deno.test("a getter defined on an existing object of a large state logs a warning in a later turn", async () => {
   const define: Turn = ({ list }) => void Object.defineProperty(list[3], "id", { get: () => 3 });
-  assertEquals(await logOf([[fill, define, ...Array(TURNS_PER_SCAN).fill(idle)]]), ["The getter list[3].id"]);
+  assertEquals(await logOf([[fill, define, ...Array(TURNS_PER_GETTER_SCAN).fill(idle)]]), ["The getter list[3].id"]);
 });
 
 Deno.test("a getter of the initial state is warned of only in a place where a load does not restore it", async () => {

@@ -9,7 +9,7 @@ import { readFunction } from "./read_function.ts";
 import { SHARD_FUNCTION } from "./shard_function.ts";
 
 /** Locks the `shard` table with a short timeout, because a migration waiting for a lock blocks all later queries. */
-export const LOCK =
+export const LOCK_SHARD_TABLE =
   `-- Every commit begins with this table. Locking it first avoids a deadlock with nodes that are running.
 do $lock$ begin
   set local lock_timeout to '1s';
@@ -34,7 +34,7 @@ end $grants$;`;
  * The migration is purely additive, because format 1 nodes keep running during and after it. Their inserts omit the new
  * columns, which therefore have a constant default or allow null. That also avoids a table rewrite.
  */
-export const FORMAT_2 = `${LOCK}
+export const FORMAT_2 = `${LOCK_SHARD_TABLE}
 
 -- Timers.
 alter table cinema.timer add column version int not null default 0, add column tries int not null default 0;

@@ -12,7 +12,7 @@ import { FIXED_PLANS } from "./sql.ts";
 export const INBOX_ROW_ID = "i.id || '@' || (extract(epoch from i.at) * 1000000)::bigint";
 
 /** SQL that hashes an entity id for the index of pending starts, because the id itself may be too long to index. */
-export function startHash(entityId: string): string {
+export function startHashSql(entityId: string): string {
   return `hashtextextended((${entityId}) collate "C", 0)`;
 }
 
@@ -22,12 +22,12 @@ export function idempotencyRecordId(idempotencyKey: string): string {
 }
 
 /** SQL for the length of a text in UTF-16 code units, as JavaScript counts it. */
-function lengthOf(text: string): string {
+function utf16LengthSql(text: string): string {
   return String.raw`length(regexp_replace(${text} collate "C", e'[\\U00010000-\\U0010FFFF]', 'xx', 'g'))`;
 }
 
 /** Runs a function as its owner, so callers need no table privileges. The fixed search path prevents shadowing. */
-const AS_OWNER = "security definer set search_path = pg_catalog, pg_temp";
+const SECURITY_DEFINER_SQL = "security definer set search_path = pg_catalog, pg_temp";
 
 const INVALID_PARAMETER_SQL = "using errcode = 'invalid_parameter_value'";
 
@@ -38,13 +38,13 @@ create table if not exists cinema.inbox(kind text collate "C" not null, id bigin
   at timestamptz not null default clock_timestamp(), verb text not null, key text collate "C" not null, text text,
   idempotency_key text, primary key (kind, id))
   with (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000, vacuum_truncate = false);
-create index if not exists inbox_start on cinema.inbox(${startHash("kind || '/' || key")}) where verb = 'start';`;
+create index if not exists inbox_start on cinema.inbox(${startHashSql("kind || '/' || key")}) where verb = 'start';`;
 
 /** `cinema.post` reads no row unless it is given an idempotency key, so it causes no serialization failures. */
 const POST_FUNCTION_SQL =
   `-- Adds a row. The class Caller calls it with an encoded value; other programs use the functions below.
 create or replace function cinema.post(verb text, kind text, key text, value text, idempotency_key text) returns text
-language plpgsql ${AS_OWNER} as $post$
+language plpgsql ${SECURITY_DEFINER_SQL} as $post$
 declare
   now_ms bigint := extract(epoch from clock_timestamp()) * 1000;
   answer_id text := ${idempotencyRecordId("idempotency_key")};
@@ -53,15 +53,17 @@ begin
   if verb is null or verb not in ('start', 'tell', 'cancel') then
     raise exception 'The verb must be start, tell or cancel, but is %', quote_nullable(left(verb, 100)) ${INVALID_PARAMETER_SQL};
   end if;
-  if kind is null or strpos(kind collate "C", '/') > 0 or ${lengthOf("kind")} not between 1 and 100 then
+  if kind is null or strpos(kind collate "C", '/') > 0 or ${utf16LengthSql("kind")} not between 1 and 100 then
     raise exception 'Cannot use % as a kind: the name must have 1 to 100 characters, and no slash',
       quote_nullable(left(kind, 100)) ${INVALID_PARAMETER_SQL};
   end if;
   if key is null then
     raise exception 'Cannot % a key that is null', verb ${INVALID_PARAMETER_SQL};
   end if;
-  if ${lengthOf("key")} > 1000 then
-    raise exception 'Cannot use a key of % characters: the limit is 1000', ${lengthOf("key")} ${INVALID_PARAMETER_SQL};
+  if ${utf16LengthSql("key")} > 1000 then
+    raise exception 'Cannot use a key of % characters: the limit is 1000', ${
+    utf16LengthSql("key")
+  } ${INVALID_PARAMETER_SQL};
   end if;
   if octet_length(kind || key) > 2500 then
     raise exception 'Cannot use a kind and a key of % bytes together: the limit is 2500', octet_length(kind || key)
@@ -71,9 +73,9 @@ begin
     raise exception 'Cannot use a kind, a key and an idempotency key of % bytes together: the limit is 2500',
       octet_length(kind || key || to_json(idempotency_key)::text) ${INVALID_PARAMETER_SQL};
   end if;
-  if octet_length(value) > 1048576 and ${lengthOf("value")} > 1048576 then
+  if octet_length(value) > 1048576 and ${utf16LengthSql("value")} > 1048576 then
     raise exception 'Cannot store a value of % characters: the limit is 1048576', ${
-    lengthOf("value")
+    utf16LengthSql("value")
   } ${INVALID_PARAMETER_SQL};
   end if;
   perform ltrim(value, '$~')::json;
@@ -98,7 +100,7 @@ begin
 end $post$;`;
 
 /** The public SQL functions. `jsonb` text never has the codec's tag prefix, so it always decodes as plain data. */
-const PLAIN_SQL = `-- The text of a value, if JavaScript reads it unchanged.
+const PUBLIC_FUNCTIONS_SQL = `-- The text of a value, if JavaScript reads it unchanged.
 create or replace function cinema.checked_json_5(value jsonb) returns text language plpgsql
 set extra_float_digits = 1 as $json$
 declare
@@ -120,7 +122,7 @@ end $json$;
 
 -- Starts a workflow when the transaction commits, unless its key has been started before.
 create or replace function cinema.start(kind text, key text, input jsonb default null) returns void
-language plpgsql ${AS_OWNER} as $start$
+language plpgsql ${SECURITY_DEFINER_SQL} as $start$
 begin
   if jsonb_typeof(input) = 'string' and (input #>> '{}') collate "C" ~ '^([{].*[}]|[[].*[]])$' then
     raise warning 'The input of %/% is a string that looks like JSON, and the workflow gets that string. %', kind, key,
@@ -131,7 +133,7 @@ end $start$;
 
 -- Sends a message to a durable actor or a workflow when the transaction commits.
 create or replace function cinema.tell(kind text, key text, message jsonb, idempotency_key text default null)
-returns void language plpgsql ${AS_OWNER} as $tell$
+returns void language plpgsql ${SECURITY_DEFINER_SQL} as $tell$
 begin
   if jsonb_typeof(message) = 'string' then
     raise exception 'A message must be a JSON object, but is the string %. %', left(message::text, 100),
@@ -147,7 +149,7 @@ end $tell$;
 
 -- Cancels a workflow when the transaction commits.
 create or replace function cinema.cancel(kind text, key text, reason text default null) returns void
-language plpgsql ${AS_OWNER} as $cancel$
+language plpgsql ${SECURITY_DEFINER_SQL} as $cancel$
 begin
   perform cinema.post('cancel', kind, key, to_jsonb(reason)::text, null);
 end $cancel$;`;
@@ -198,7 +200,7 @@ begin
 end $page$;
 
 -- Moves the sequence past the waiting rows. Logical replication copies rows, but no sequence.
-create or replace function cinema.inbox_sequence_5() returns void language plpgsql ${AS_OWNER} as $sequence$
+create or replace function cinema.inbox_sequence_5() returns void language plpgsql ${SECURITY_DEFINER_SQL} as $sequence$
 declare
   ids regclass := pg_get_serial_sequence('cinema.inbox', 'id');
   highest bigint := (select max(id) from cinema.inbox);
@@ -254,4 +256,6 @@ end $grants$;`;
  * rows of an older store were copied into tables created by a later script.
  */
 export const FORMAT_5: string =
-  [INBOX_TABLE_SQL, POST_FUNCTION_SQL, PLAIN_SQL, READ_FUNCTIONS_SQL, IMPORT_FUNCTION_SQL, GRANTS].join("\n\n") + "\n";
+  [INBOX_TABLE_SQL, POST_FUNCTION_SQL, PUBLIC_FUNCTIONS_SQL, READ_FUNCTIONS_SQL, IMPORT_FUNCTION_SQL, GRANTS].join(
+    "\n\n",
+  ) + "\n";

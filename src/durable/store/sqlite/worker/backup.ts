@@ -18,33 +18,33 @@ export async function copyDatabase(
   // Without a transaction the copy would start over with each commit.
   for (const sql of ["begin", "select * from shard"]) database.prepare(sql).all();
   const target = fullNameOf(path);
-  checkFree(target);
-  const part = `${target}-part`;
+  checkTargetAbsent(target);
+  const partialPath = `${target}-part`;
   // The lock distinguishes a backup in progress from the remains of one whose process was killed.
-  const lock = await tryLock(`${part}-lock`);
+  const lock = await tryLock(`${partialPath}-lock`);
   if (lock === undefined) throw fileError("AlreadyExists", "another backup is being written to it");
   try {
-    checkFree(target);
-    removeDatabase(part);
-    await backup(database, part, {
+    checkTargetAbsent(target);
+    removeDatabase(partialPath);
+    await backup(database, partialPath, {
       rate: 100,
       progress({ totalPages, remainingPages }) {
         if (Atomics.load(stop, 0) !== 0) throw new Error("The backup was aborted");
         onProgress(totalPages - remainingPages);
       },
     });
-    startChain(part);
+    startChain(partialPath);
     // Renamed last, so that a partial copy never has the final name.
-    files.rename(part, target);
+    files.rename(partialPath, target);
     syncFolderOf(target);
   } finally {
-    removeDatabase(part);
+    removeDatabase(partialPath);
     await lock.release();
-    remove(`${part}-lock`);
+    remove(`${partialPath}-lock`);
   }
 }
 
-function checkFree(path: string): void {
+function checkTargetAbsent(path: string): void {
   const info = infoOf(path);
   if (info === undefined) return;
   const why = info.isFolder ? "it is a folder; add the name of a file" : "the file already exists; choose a new name";

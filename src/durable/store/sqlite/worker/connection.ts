@@ -33,9 +33,9 @@ export class FileConnection {
   #endIdleChecks: (() => void) | undefined;
   #checkedAt = -Infinity;
   /** `"lost"`: the WAL or its index is gone. `"saved"`: it was checkpointed, but no new WAL can be started yet. */
-  #log: "in-place" | "lost" | "saved" = "in-place";
+  #walStatus: "in-place" | "lost" | "saved" = "in-place";
   /** The fatal error after which the connection rejects all reads and writes. */
-  #stopped: Error | undefined;
+  #fatalError: Error | undefined;
 
   /** Opens the database. A read-only connection serves only backups and exports, and its files are not watched. */
   constructor(path: string, isReader: boolean) {
@@ -50,7 +50,7 @@ export class FileConnection {
 
   /** The statements registered with `prepare`. Throws after a fatal error. */
   get statements(): PreparedStatements {
-    if (this.#stopped !== undefined) throw this.#stopped;
+    if (this.#fatalError !== undefined) throw this.#fatalError;
     return this.#statements!;
   }
 
@@ -87,7 +87,7 @@ export class FileConnection {
   /** Checkpoints and truncates the WAL. Returns false if a reader still blocks that after `waitMs`. */
   emptyLog(waitMs = 0): boolean {
     const checkpoint = this.#database.prepare("pragma wal_checkpoint(truncate)");
-    return this.#waitingAtMost(waitMs, () => checkpoint.get()!["busy"] === 0);
+    return this.#withBusyTimeout(waitMs, () => checkpoint.get()!["busy"] === 0);
   }
 
   /** Empties the WAL, and holds the write lock until `thaw`. Returns false if the WAL cannot be emptied. */
@@ -109,29 +109,29 @@ export class FileConnection {
 
   /** Throws unless the database files are still at their paths. Replaces a deleted WAL, if that is safe. */
   checkFiles(waitMs: number = BUSY_MS): void {
-    if (this.#stopped !== undefined) throw this.#stopped;
+    if (this.#fatalError !== undefined) throw this.#fatalError;
     const watch = this.#watch!;
     const lost = watch.findLost();
-    if (lost === "") this.#stopWithoutFile();
-    if (lost === undefined && this.#log === "in-place") return;
+    if (lost === "") this.#failForMissingFile();
+    if (lost === undefined && this.#walStatus === "in-place") return;
     // Only the first attempt to replace a lost WAL waits for other connections, so that later writes fail quickly.
-    const isFirstAttempt = this.#log === "in-place";
-    this.#log = "lost";
-    this.#checkNoRivalLog();
+    const isFirstAttempt = this.#walStatus === "in-place";
+    this.#walStatus = "lost";
+    this.#checkNoReplacementWal();
     // This connection still has the old WAL open, so a checkpoint saves all its commits.
-    if (this.emptyLog(isFirstAttempt ? waitMs : 0)) this.#log = "saved";
+    if (this.emptyLog(isFirstAttempt ? waitMs : 0)) this.#walStatus = "saved";
     // Reconnect only if no other connection is open. Such a connection would keep the old WAL index, and share no locks
     // with new ones.
-    if (this.#log !== "saved" || !this.#isOnlyConnection(isFirstAttempt ? EXCLUSIVE_WAIT_MS : 0)) {
+    if (this.#walStatus !== "saved" || !this.#isOnlyConnection(isFirstAttempt ? EXCLUSIVE_WAIT_MS : 0)) {
       throw this.#lostLogError(lost ?? "-wal");
     }
-    this.#checkNoRivalLog();
+    this.#checkNoReplacementWal();
     this.#reconnect();
   }
 
   /** Throws unless the path still leads to this connection's files. Call it before opening them again by name. */
   checkPath(): void {
-    if (this.#watch === undefined && this.#stopped === undefined) return;
+    if (this.#watch === undefined && this.#fatalError === undefined) return;
     this.checkFiles();
     if (this.#watch!.hasMoved()) throw fileError("Unusable", "its folder was moved; open the store at its new path");
   }
@@ -139,7 +139,7 @@ export class FileConnection {
   /** Runs `checkFiles`, at most once per `CHECK_INTERVAL_MS` while the WAL is intact. */
   checkBeforeWrite(): void {
     const now = nowMs();
-    if (this.#log === "in-place" && now - this.#checkedAt < CHECK_INTERVAL_MS) return;
+    if (this.#walStatus === "in-place" && now - this.#checkedAt < CHECK_INTERVAL_MS) return;
     this.#checkedAt = now;
     this.checkFiles();
   }
@@ -151,8 +151,8 @@ export class FileConnection {
     try {
       this.checkFiles();
     } catch (error) {
-      if (this.#stopped === undefined && this.#log === "saved") return;
-      const isCommitGone = this.#stopped !== undefined && this.#watch === watch && watch.isLogDeleted();
+      if (this.#fatalError === undefined && this.#walStatus === "saved") return;
+      const isCommitGone = this.#fatalError !== undefined && this.#watch === watch && watch.isLogDeleted();
       if (isCommitGone) throw error;
       // `SQLITE_IOERR` tells the engine that the commit's outcome is unknown.
       throw Object.assign(fileError("Damaged", (error as Error).message), { errcode: SQLITE_IOERR });
@@ -163,8 +163,8 @@ export class FileConnection {
   close(): void {
     this.#endIdleChecks?.();
     this.#checkIdle();
-    const isUnsaved = this.#stopped === undefined && this.#log === "lost" && this.#watch!.isLogDeleted();
-    const reader = this.#stopped === undefined ? undefined : this.#tryReader();
+    const isUnsaved = this.#fatalError === undefined && this.#walStatus === "lost" && this.#watch!.isLogDeleted();
+    const reader = this.#fatalError === undefined ? undefined : this.#tryOpenReadOnly();
     try {
       if (this.#database.isOpen) this.#database.close();
     } finally {
@@ -187,18 +187,18 @@ export class FileConnection {
     }
   }
 
-  #stopWithoutFile(): never {
+  #failForMissingFile(): never {
     const watch = this.#watch!;
-    this.#stopped = fileError("Damaged", "the file was deleted or replaced while it was open");
+    this.#fatalError = fileError("Damaged", "the file was deleted or replaced while it was open");
     // If the database was renamed without its WAL, checkpoint so that it gets the latest commits.
     if (watch.isPathFree() && !watch.isLogDeleted()) this.emptyLog();
-    throw this.#stopped;
+    throw this.#fatalError;
   }
 
-  #checkNoRivalLog(): void {
+  #checkNoReplacementWal(): void {
     if (!this.#watch!.hasRivalLog()) return;
     const cause = `${this.#path}-wal was replaced while the store was open, so its latest changes may be lost`;
-    throw this.#stopped = fileError("Damaged", `${cause}; stop the programs that use the file, and open it again`);
+    throw this.#fatalError = fileError("Damaged", `${cause}; stop the programs that use the file, and open it again`);
   }
 
   #lostLogError(suffix: Suffix): Error {
@@ -214,9 +214,9 @@ export class FileConnection {
       this.#database.close();
       this.#database = new DatabaseSync(this.#path, { timeout: BUSY_MS });
       this.prepare(this.#setup!);
-      this.#log = "in-place";
+      this.#walStatus = "in-place";
     } catch (error) {
-      throw this.#stopped = error as Error;
+      throw this.#fatalError = error as Error;
     }
   }
 
@@ -226,7 +226,7 @@ export class FileConnection {
     const read = "select count(*) from sqlite_schema";
     this.run([read, "pragma locking_mode = exclusive"]);
     try {
-      this.#waitingAtMost(waitMs, () => this.run(["begin exclusive", "rollback"]));
+      this.#withBusyTimeout(waitMs, () => this.run(["begin exclusive", "rollback"]));
       return true;
     } catch (error) {
       if (hasCode(error, SQLITE_BUSY)) return false;
@@ -240,7 +240,7 @@ export class FileConnection {
    * Opens a read-only connection to outlive this one. The last connection to close checkpoints and deletes the WAL at
    * its path. After a fatal error neither must happen, and a read-only connection can do neither.
    */
-  #tryReader(): DatabaseSync | undefined {
+  #tryOpenReadOnly(): DatabaseSync | undefined {
     let reader: DatabaseSync | undefined;
     try {
       // If the file itself is no longer in place, SQLite leaves the log alone anyway.
@@ -253,7 +253,7 @@ export class FileConnection {
     return reader;
   }
 
-  #waitingAtMost<T>(waitMs: number, act: () => T): T {
+  #withBusyTimeout<T>(waitMs: number, act: () => T): T {
     this.run([`pragma busy_timeout = ${waitMs}`]);
     try {
       return act();

@@ -21,12 +21,12 @@ const BATCH_ROWS_MAX = 250;
 const LARGE_BYTES = 16_384;
 
 /** Whether the runtime binds `?1` by position. Node.js before 24.7 takes it for a name. */
-let bindsNumbers: boolean | undefined;
+let bindsNumberedParameters: boolean | undefined;
 
 /** Prepares a statement that returns rows as arrays. */
 export function prepareRows(database: DatabaseSync, sql: string): Prepared {
-  bindsNumbers ??= canBindNumbers(database);
-  if (bindsNumbers) return prepareArrays(database, sql);
+  bindsNumberedParameters ??= canBindNumbers(database);
+  if (bindsNumberedParameters) return prepareArrays(database, sql);
   const positions: number[] = [];
   const unnumbered = sql.replaceAll(/\?(\d*)/g, (_, number: string) => {
     positions.push(Number(number) || Math.max(0, ...positions) + 1);
@@ -64,24 +64,27 @@ function canBindNumbers(database: DatabaseSync): boolean {
  */
 export class PagedQuery {
   /** A variant of the query that returns null for large values. SQLite knows their size without reading them. */
-  readonly #batch: Prepared;
-  readonly #whole: Prepared;
+  readonly #withoutLargeValues: Prepared;
+  readonly #withLargeValues: Prepared;
   /** The adaptive batch size. It drops after a large row: few of those fit in a page, and they are slow to look up. */
   #batchRows = BATCH_ROWS_MAX;
 
   constructor(database: DatabaseSync, sql: string) {
     const bounded = sql.replace(/\/\* large \*\/ (\w+)/, `iif(octet_length($1) > ${LARGE_BYTES}, null, $1)`);
-    this.#batch = prepareRows(database, bounded);
-    this.#whole = prepareRows(database, sql);
+    this.#withoutLargeValues = prepareRows(database, bounded);
+    this.#withLargeValues = prepareRows(database, sql);
   }
 
   /** The next rows: at most `limit`, and one alone if it is large. `parameters` end with the cursor. */
   next(parameters: SqliteRow, limit: number): { readonly rows: readonly SqliteRow[]; readonly isLast: boolean } {
     const size = Math.min(limit, this.#batchRows);
-    const rows = this.#batch.all(...parameters, size);
-    const large = rows.findIndex((row) => row[row.length - 1] === null);
-    this.#batchRows = large === -1 ? Math.min(2 * this.#batchRows, BATCH_ROWS_MAX) : 1;
-    if (large === -1) return { rows, isLast: rows.length < size };
-    return { rows: large === 0 ? this.#whole.all(...parameters, 1) : rows.slice(0, large), isLast: false };
+    const rows = this.#withoutLargeValues.all(...parameters, size);
+    const firstLargeIndex = rows.findIndex((row) => row[row.length - 1] === null);
+    this.#batchRows = firstLargeIndex === -1 ? Math.min(2 * this.#batchRows, BATCH_ROWS_MAX) : 1;
+    if (firstLargeIndex === -1) return { rows, isLast: rows.length < size };
+    return {
+      rows: firstLargeIndex === 0 ? this.#withLargeValues.all(...parameters, 1) : rows.slice(0, firstLargeIndex),
+      isLast: false,
+    };
   }
 }

@@ -28,7 +28,7 @@ export class FileWatch {
   readonly #ids: ReadonlyMap<Suffix, string | undefined>;
   readonly #log: OpenFile | undefined;
   /** The folder's last mtime, when it was first seen, and whether it is old enough that any change would alter it. */
-  #change = { changedAt: NaN, seenAt: 0, isSettled: false };
+  #folderChange = { changedAt: NaN, seenAt: 0, isSettled: false };
 
   /** Records the identities of the files now at `path`, which are assumed to be the connection's. */
   constructor(path: string) {
@@ -74,12 +74,12 @@ export class FileWatch {
    */
   mayHaveLost(): boolean {
     const changedAt = this.#inspectFolder(files.lstat)?.changedAt ?? NaN;
-    if (changedAt !== this.#change.changedAt) {
-      this.#change = { changedAt, seenAt: nowMs(), isSettled: false };
+    if (changedAt !== this.#folderChange.changedAt) {
+      this.#folderChange = { changedAt, seenAt: nowMs(), isSettled: false };
       return true;
     }
-    if (this.#change.isSettled) return false;
-    this.#change.isSettled = nowMs() - this.#change.seenAt > TIMESTAMP_STEP_MS;
+    if (this.#folderChange.isSettled) return false;
+    this.#folderChange.isSettled = nowMs() - this.#folderChange.seenAt > TIMESTAMP_STEP_MS;
     return this.isLogDeleted();
   }
 

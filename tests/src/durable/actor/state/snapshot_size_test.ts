@@ -1,9 +1,9 @@
 import { assertEquals, assertGreater } from "@std/assert";
-import { plainSnapshot } from "../../../../../src/durable/actor/state/snapshots.ts";
+import { uncheckedSnapshot } from "../../../../../src/durable/actor/state/snapshots.ts";
 import { VALUE_LENGTH_MAX } from "../../../../../src/durable/common/limits.ts";
 
-Deno.test("plainSnapshot() does not encode a state that is certainly too long", () => {
-  const { encoded, length } = plainSnapshot({
+Deno.test("uncheckedSnapshot() does not encode a state that is certainly too long", () => {
+  const { encoded, length } = uncheckedSnapshot({
     first: "x".repeat(VALUE_LENGTH_MAX),
     get rest(): never {
       throw new Error("The rest of the state was read");

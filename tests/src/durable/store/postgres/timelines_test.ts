@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { FALSE_POSITION, ServerTimelines } from "../../../../../src/durable/store/postgres/timelines.ts";
+import { FALSE_REPLAY_POSITION, ServerTimelines } from "../../../../../src/durable/store/postgres/timelines.ts";
 import { test } from "../../../../support/pure.ts";
 
 /** A response: its timeline, its backend, and the current timeline at its request, if that is not today's. */
@@ -12,7 +12,7 @@ function follow(...responses: Response[]) {
   const faults = responses.map(([timeline, backend, before = timelines.current]) =>
     timelines.follow({ timeline, backend }, before)
   );
-  const last = faults.at(-1) === FALSE_POSITION ? "repeated" : faults.at(-1)?.outcome ?? "used";
+  const last = faults.at(-1) === FALSE_REPLAY_POSITION ? "repeated" : faults.at(-1)?.outcome ?? "used";
   return { last, current: timelines.current, fallbacks };
 }
 

@@ -1,7 +1,7 @@
 import { DatabaseSync } from "node:sqlite";
 import { assert, assertEquals } from "@std/assert";
 import { migrationFrom } from "../../../../../src/durable/store/sqlite/formats.ts";
-import { NUMBERS, STATEMENTS } from "../../../../../src/durable/store/sqlite/statements.ts";
+import { STATEMENT_NUMBERS, STATEMENTS } from "../../../../../src/durable/store/sqlite/statements.ts";
 
 /** Node.js before 24.10 has no authorizer. */
 const ignore = !("setAuthorizer" in DatabaseSync.prototype);
@@ -21,6 +21,6 @@ function isCompiledAgain(sql: string): boolean {
 
 Deno.test({ name: "SQLite does not recompile any of the store's prepared statements on execution", ignore }, () => {
   assert(isCompiledAgain("select stream from state limit ?"));
-  const names = Object.entries(NUMBERS).filter(([, number]) => isCompiledAgain(STATEMENTS[number]!));
+  const names = Object.entries(STATEMENT_NUMBERS).filter(([, number]) => isCompiledAgain(STATEMENTS[number]!));
   assertEquals(names.map(([name]) => name), []);
 });
