@@ -34,6 +34,8 @@ export const repairs: Checker<Setup, Step> = {
     found: {
       98: "A skip of a call took effect although its commit had failed",
       218: "retry() returned true after a failing step had succeeded",
+      70243: "A skip that terminate() had interrupted failed as unknown",
+      70271: "delete() failed as not delivered, although it had deleted the workflow",
     },
   },
   draw,

@@ -1,7 +1,8 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { CinemaError, Rejection } from "../../../../../mod.ts";
-import { workflow } from "../../../../../src/durable/mod.ts";
+import { MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
 import { test } from "../../../../support/pure.ts";
+import { FaultyStore } from "../../faulty_store.ts";
 import { at, type Code, hang, Jobs, live, newWorld } from "../jobs.ts";
 
 const DAY = 86_400_000;
@@ -23,6 +24,18 @@ test("a deleted key starts afresh: with new idempotency keys, and none of the ol
     }
     assertEquals([keys.size, (await job.status()).kind, await Array.fromAsync(entities.keys(Jobs))], [3, "none", []]);
   });
+});
+
+test("delete() returns true if a read fails, but the deletion is stored", async () => {
+  const store = new FaultyStore(new MemoryStore({ forgets: false }));
+  await live((_, { step }) => step("a", () => 1), async (job, clock) => {
+    await job.start(1);
+    await clock.advance(DAY);
+    let loads = 0;
+    store.failsRead = (method) => method === "load" && ++loads === 1;
+    const answer = await job.delete().catch((error) => error.outcome);
+    assertEquals([answer, (await job.status()).kind, loads > 1], [true, "none", true]);
+  }, { store });
 });
 
 test("the keep option deletes a finished workflow after its retention time, which a deployment can change", async () => {

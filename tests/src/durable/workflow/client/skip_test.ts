@@ -191,12 +191,38 @@ test("skip() that races with terminate() returns true exactly if the history has
       const job = at(entities, `${microtasks}`);
       await job.start(1);
       await clock.advance(1);
-      const skipping = job.skip("push").catch(() => false);
+      const skipping = job.skip("push");
       for (let n = 0; n < microtasks; n++) await undefined;
       await job.terminate();
       assertEquals(await skipping, (await job.history())!.entries[0]!.status === "skipped", `${microtasks}`);
     }
   }, { options: { strict: true } });
+});
+
+test("skip() that races with retry() skips the step", async () => {
+  await live((_, { step }) => step("push", () => fail("Down")), async (_, clock, entities) => {
+    for (let microtasks = 0; microtasks < 20; microtasks++) {
+      const job = at(entities, `${microtasks}`);
+      await job.start(1);
+      await clock.advance(1);
+      const skipping = job.skip("push", "by hand");
+      for (let n = 0; n < microtasks; n++) await undefined;
+      await job.retry();
+      assertEquals([await skipping, await job.result()], [true, "by hand"], `${microtasks}`);
+    }
+  }, { options: { strict: true } });
+});
+
+test("an interrupted skip() does not skip the step of the key's next run", async () => {
+  const code: Code = (_, { sleep, step }) => step("push", hang).then(() => sleep(60_000));
+  await live(code, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(1);
+    const [isSkipped] = await Promise.all([job.skip("push"), job.retry(), job.terminate(), job.start(2)]);
+    await clock.advance(1);
+    const { input, entries } = (await job.history())!;
+    assertEquals([isSkipped, input, entries.map(({ status }) => status)], [false, 2, ["pending"]]);
+  }, { options: { strict: true, rerun: "wait" } });
 });
 
 test("skip() finds a hanging step before the next process has resumed the workflow", async () => {
