@@ -225,6 +225,38 @@ test("an interrupted skip() does not skip the step of the key's next run", async
   }, { options: { strict: true, rerun: "wait" } });
 });
 
+test("an interrupted skip() does not skip the step of a new workflow with the key of a deleted one", async () => {
+  await live((_, { step }) => step("push", hang), async (_, clock, entities) => {
+    for (let microtasks = 0; microtasks < 10; microtasks++) {
+      const job = at(entities, `${microtasks}`);
+      await job.start(1);
+      await clock.advance(1);
+      const calls: Promise<unknown>[] = [job.skip("push")];
+      for (const call of [() => job.retry(), () => job.terminate(), () => job.delete(), () => job.start(2)]) {
+        calls.push(call());
+        for (let n = 0; n < microtasks; n++) await undefined;
+      }
+      const [isSkipped] = await Promise.all(calls);
+      await clock.advance(1);
+      assertEquals([isSkipped, (await job.status()).kind], [false, "running"], `${microtasks}`);
+    }
+  }, { store: new MemoryStore({ forgets: false }), options: { strict: true } });
+});
+
+test("skip() that is interrupted by two calls of retry() skips the step", async () => {
+  await live((_, { step }) => step("push", hang), async (_, clock, entities) => {
+    for (let microtasks = 0; microtasks < 50; microtasks += 5) {
+      const job = at(entities, `${microtasks}`);
+      await job.start(1);
+      await clock.advance(1);
+      const calls = [job.skip("push"), job.retry()];
+      for (let n = 0; n < microtasks; n++) await undefined;
+      const [isSkipped] = await Promise.all([...calls, job.retry()]);
+      assertEquals([isSkipped, (await job.status()).kind], [true, "done"], `${microtasks}`);
+    }
+  }, { store: new MemoryStore({ forgets: false }), options: { strict: true } });
+});
+
 test("skip() finds a hanging step before the next process has resumed the workflow", async () => {
   const world = newWorld();
   const code: Code = (_, { step }) => step("ship", hang);
