@@ -35,7 +35,8 @@ export interface MailboxOptions<in M extends AnyMessage> {
   /**
    * The maximum number of queued messages. This is short for
    * `mailbox: new CountQueuingStrategy({ highWaterMark: capacity })`, so it cannot be given together with `mailbox`. It
-   * must be > 0; `Infinity` means no bound.
+   * must be > 0; `Infinity` means no bound. If neither option is set, a message from another process counts once for
+   * each 64 KiB, so that the mailbox holds about 16 MiB.
    *
    * @default {256}
    */
