@@ -199,12 +199,12 @@ export interface ActorSystemOptions {
    */
   readonly clock?: Clock;
   /**
-   * A callback for each failure that would otherwise go unnoticed. A failure is observed if a caller gets it, the
-   * events have a subscriber, it is escalated to a parent, or it ends the actor and reaches the `terminated` hook of a
-   * parent or watcher. Awaiting the actor's `closed` does not count, because callers often ignore its result. Failures
-   * of durable actors that have no caller come here unless `entities.events` has a reader.
+   * A callback for each failure that would otherwise go unnoticed. A failure is observed if a caller gets it, it is
+   * escalated to a parent, or it ends the actor and reaches the `terminated` hook of a parent or watcher. Reading the
+   * events or awaiting the actor's `closed` does not count. Failures of durable actors that have no caller come here
+   * too. Without this callback, a failure is logged even if a `terminated` hook gets it.
    *
-   * Unless the events have a subscriber, it is also called with `isFatal: false` for what no caller can see: dropped
+   * The callback is also called with `isFatal: false` for what no caller can see: dropped
    * tells, counted in `dropped`; the error of a {@linkcode LateReply} that has no waiting caller; hooks that a drain
    * has skipped; and a rejected promise that a handler has started and never awaits.
    *

@@ -13,11 +13,9 @@ function log(code: string, message: string, error?: unknown): void {
   console.error(JSON.stringify({ code, message, stack: error instanceof Error ? error.stack : undefined }));
 }
 
-/** Logs the members that go down. While a program reads these events, it must also log lost tells and names itself. */
+/** Logs the members that go down. */
 export async function logEvents(node: ClusterNode): Promise<void> {
   for await (const event of node.events) {
     if (event.kind === "down") log("member-down", `${event.member.id} is down`);
-    if (event.kind === "dead-letter") log("dead-letter", `Lost a message to ${event.target}`, event.error);
-    if (event.kind === "name-lost") log("name-lost", `${event.winner} has taken ${event.name}`);
   }
 }

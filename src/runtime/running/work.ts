@@ -77,12 +77,7 @@ const QUIET: LateReplyRuntime<Cell, PendingAsk> = { holdOpen, abortAs };
 const REPORTING: LateReplyRuntime<Cell, PendingAsk> = {
   holdOpen,
   abortAs,
-  reportFailure(cell, error) {
-    const { events, reports } = cell.runtime;
-    const hasReaderEnded = events.isRead && !events.isObserved;
-    if (hasReaderEnded) reports.logFailure({ addr: cell.addr, reason: "failed", error, isFatal: false });
-    else cell.survive({ error, isKnown: false });
-  },
+  reportFailure: (cell, error) => cell.survive({ error, isKnown: false }),
 };
 
 /** Handles a `LateReply` that the handler has returned. */

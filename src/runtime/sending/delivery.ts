@@ -27,7 +27,7 @@ export function stopReasonOf(ref: ActorRef<never>): StopReason | undefined {
 
 /**
  * Reports the local handler failure behind a remote ask's error, with its stack, because the remote caller gets only
- * the text. Reports nothing if the program reads the system's events. Returns whether a local handler had failed.
+ * the text. Returns whether a local handler had failed.
  */
 export function reportToOwnSystem(error: unknown): boolean {
   const cell = failedActorOf(error);
