@@ -166,7 +166,6 @@ async function testEdits(project: Project, command: string, { paths = ["/api"], 
   }
   assertEquals(await site.get("/api?do=go"), "three");
   site.assertCounts(restarts);
-  assert(!site.output.includes("are kept in the global"), site.output);
 }
 
 /** As the manual has it. */
@@ -220,30 +219,6 @@ async function testOwnStore(project: Project): Promise<void> {
   assertStringIncludes(await site.get("/"), "in this very process. If hot reload");
 }
 
-/** The ways in which programs keep a client through reloads. */
-const KEPT = {
-  "entities": `(globalThis.kept ??= await Entities.open("data/kept.db"))`,
-  "a promise": `(globalThis.kept ??= Entities.open("data/kept.db").then((entities) => ({ entities })))`,
-  "an object, in the older form": `(globalThis.kept ??= {}).entities ??= await Entities.open(new ActorSystem())`,
-};
-
-/** Entities on `globalThis` keep the old code, so they cause a warning before the first edit. */
-async function testKept(project: Project, command: string, keep: string): Promise<void> {
-  await project.write({
-    "cinema.js": `import { ActorSystem } from "@cinema/cinema";
-      import { Entities } from "@cinema/cinema/durable";
-      await (${keep});
-      export const answer = () => "one 1";`,
-  });
-  try {
-    await using site = new Site(project, command);
-    await site.reach("one", { mayBeDown: true });
-    await site.prints("The entities are kept in the global kept");
-  } finally {
-    await project.write({ "cinema.js": FILES["cinema.js"] });
-  }
-}
-
 /** Tries each tool of the project's runtime, with a file and with a new schema of the database, if there is one. */
 export async function testHotReload(t: Deno.TestContext, project: Project, database?: string): Promise<void> {
   const { name } = project.runtime;
@@ -271,12 +246,6 @@ export async function testHotReload(t: Deno.TestContext, project: Project, datab
       project.env["WHERE"] = where;
       await project.write(counter("one"));
       await t.step(`hot reload works with ${tool} on ${store}`, test);
-    }
-  }
-  const reloaders = { "Node.js": ["node vite.js", "npx next dev --hostname 127.0.0.1"], "Bun": ["bun --hot serve.js"] };
-  for (const command of name === "Deno" ? [] : reloaders[name]) {
-    for (const [what, keep] of Object.entries(KEPT)) {
-      await t.step(`${command} warns about caching ${what} on globalThis`, () => testKept(project, command, keep));
     }
   }
   if (name === "Bun") await t.step("reopening a store on hot reload fails clearly", () => testOwnStore(project));

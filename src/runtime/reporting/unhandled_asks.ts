@@ -10,7 +10,7 @@
 
 import { ASK_TIMEOUT_MS } from "../../base/limits.ts";
 import { Deadline, type Deadlines } from "../../base/waiting/deadlines.ts";
-import { interceptRejections } from "./rejections.ts";
+import { interceptRejections, listenForRejections } from "./rejections.ts";
 
 /** Receives the error of an ask whose rejection was never handled. */
 export interface UnhandledAskHost {
@@ -35,6 +35,8 @@ export function trackRejectedAsk(
   host: UnhandledAskHost,
   isOfActor: boolean,
 ): void {
+  // A client may ask in a process that has no system.
+  listenForRejections();
   hosts.set(promise, host);
   if (!isObjectOrFunction(error) || hosts.get(error) === null) return;
   if (isOfActor) hosts.set(error, host);
@@ -105,5 +107,4 @@ function isObjectOrFunction(value: unknown): value is object {
   return (typeof value === "object" && value !== null) || typeof value === "function";
 }
 
-// Installed at load time, so that it runs before the program's own listeners.
 interceptRejections(claim, (reason) => unhandled.get(reason)?.handled());
