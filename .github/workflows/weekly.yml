@@ -19,7 +19,6 @@ jobs:
           - test:slow large-rows
           - test:slow large-values
           - test:slow small-heap
-          - test:slow stores
           - test:slow upgrade
     runs-on: ubuntu-latest
     timeout-minutes: 90

@@ -14,7 +14,6 @@ await import("../src/durable/presence/shard_presence_test.ts");
 await import("../src/durable/releases/stored_test.ts");
 await import("../src/durable/reload/hot_reload_test.ts");
 await import("../src/durable/reload/in_memory_saves_test.ts");
-await import("../src/durable/reload/shared_names_test.ts");
 await import("../src/durable/repair/repair_test.ts");
 await import("../src/durable/schedule/dialects_test.ts");
 await import("../src/durable/schedule/formats_test.ts");

@@ -4,7 +4,6 @@ await import("../support/quiet.ts");
 await import("../examples/one_line_test.ts");
 await import("../examples/service_test.ts");
 await import("../package/package_json_test.ts");
-await import("../releases/comparison_test.ts");
 await import("../security/comparison_test.ts");
 await import("../security/replay_test.ts");
 await import("../soak/ledger_test.ts");

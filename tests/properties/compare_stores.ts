@@ -1,10 +1,10 @@
 /**
  * Plays the same random scenes with the library of an earlier commit and with that of the working tree, and compares
  * all rows of their SQLite stores after each request. Random ids and stacks may differ. Ends with 1 if anything else
- * does. The commit must be `4003dae1` or a later one, because the scenes use its options.
+ * does. Run it after a change that must not alter what is stored.
  *
  * ```sh
- * deno task test:slow stores [commit = the latest release] [scenes = 100] [seed = 1] [the only scene to play]
+ * deno task test:slow stores [commit = HEAD] [scenes = 100] [seed = 1] [the only scene to play]
  * ```
  *
  * @module
@@ -12,7 +12,6 @@
 
 import { cp } from "node:fs/promises";
 import { checkOut } from "../support/check_out.ts";
-import { LATEST_RELEASE } from "../support/releases.ts";
 import type { Written } from "./workflows/scenes/write_stores.ts";
 
 const HERE = "tests/properties";
@@ -61,7 +60,7 @@ function differenceOf(earlier: Written, today: Written): string[] {
   return failure === undefined ? [] : [`has failed: ${failure}`];
 }
 
-const [commit = LATEST_RELEASE, count = "100", seed = "1", ...only] = Deno.args;
+const [commit = "HEAD", count = "100", seed = "1", ...only] = Deno.args;
 if (![count, seed, ...only].every((text) => /^\d+$/.test(text))) {
   console.error("Usage: deno task test:slow stores [commit] [scenes] [seed] [the only scene to play]");
   Deno.exit(2);

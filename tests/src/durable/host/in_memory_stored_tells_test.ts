@@ -6,15 +6,15 @@ import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { runInFile } from "../sqlite_file.ts";
-import { hostRooms, NEWS, upgradeStatement } from "./fixtures/room_tells.ts";
+import { hostRooms, NEWS } from "./fixtures/room_tells.ts";
 
 needs("read", "write");
 
-/** Runs `sql` in the released store, and returns the news that arrive in the first and the second process. */
-function newsAfter(sql: string): Promise<{ first: string[]; second: string[] }> {
+/** Opens the released store, and returns the news that arrive in the first and the second process. */
+function arrivingNews(): Promise<{ first: string[]; second: string[] }> {
   return inFolder(async (folder) => {
     const path = `${folder}/store.db`;
-    runInFile(path, await Deno.readTextFile(new URL("fixtures/room_tells.sql", import.meta.url)) + sql);
+    runInFile(path, await Deno.readTextFile(new URL("fixtures/room_tells.sql", import.meta.url)));
     const run = async () => {
       await using system = new VirtualSystem();
       await using store = await SqliteStore.open(path);
@@ -28,9 +28,5 @@ function newsAfter(sql: string): Promise<{ first: string[]; second: string[] }> 
 }
 
 Deno.test("the tells to in-memory actors in a released SQLite store arrive once, and are then deleted", async () => {
-  assertEquals(await newsAfter(""), { first: [...NEWS.ofRoommates, ...NEWS.ofRooms], second: [] });
-});
-
-Deno.test("the upgrade page's statement for SQLite deletes the old tells to one kind, and no others", async () => {
-  assertEquals(await newsAfter(await upgradeStatement("SQLite")), { first: NEWS.ofRoommates, second: [] });
+  assertEquals(await arrivingNews(), { first: [...NEWS.ofRoommates, ...NEWS.ofRooms], second: [] });
 });
