@@ -26,9 +26,11 @@ function transform(source: string, path: string): string {
   return `// ${basename(path)}\n${code}`;
 }
 
-/** The program gets `node:sqlite` as its parameter `sqlite`, and can import no other package. */
+/** The modules that the program can import, and the parameters by which it gets them. */
+const PARAMETERS: Record<string, string> = { "node:sqlite": "sqlite", "node:path": "paths" };
+
 function resolveId(specifier: string): object | undefined {
-  return specifier === "node:sqlite" ? { id: "sqlite", external: true } : undefined;
+  return specifier in PARAMETERS ? { id: PARAMETERS[specifier], external: true } : undefined;
 }
 
 const plugins = [{ name: "thread", transform, resolveId }];
@@ -36,16 +38,16 @@ const bundle = await rollup({ input: fileURLToPath(new URL(ENTRY, ROOT)), plugin
 const { output: [{ code }] } = await bundle.generate({
   format: "iife",
   name: "thread",
-  globals: { sqlite: "sqlite" },
+  globals: (parameter: string) => parameter,
   indent: false,
 });
-const program = `(parent, sqlite) => {\n${code}thread.serve(parent);\n}`;
+const program = `(parent, sqlite, paths) => {\n${code}thread.serve(parent);\n}`;
 const generated = `/**
  * Generated from \`../worker/\` by \`deno task generate worker\`. Do not edit.
  * @module
  */
 
-/** The program of the SQLite thread: a function of the port to its parent and the module \`node:sqlite\`. */
+/** The program of the SQLite thread: a function of the port to its parent, \`node:sqlite\` and \`node:path\`. */
 export const PROGRAM: string = \`${program.replace(/^ +/gm, "").replace(/[\\`]|\$\{/g, "\\$&")}\`;
 `;
 

@@ -3,8 +3,9 @@
  * @module
  */
 
+import stringWidth from "string-width";
 import { LAST_CELL_MIN } from "../limits.ts";
-import { clip, printable, widthOf } from "./text.ts";
+import { clip, printable } from "./text.ts";
 
 const GAP = "  ";
 
@@ -35,7 +36,7 @@ export class Table<R> {
   lines(rows: readonly R[]): string[] {
     if (rows.length === 0) return [];
     for (const sized of this.#columns.slice(0, -1)) {
-      for (const row of rows) sized.width = Math.max(sized.width, widthOf(cellOf(sized.column, row)));
+      for (const row of rows) sized.width = Math.max(sized.width, stringWidth(cellOf(sized.column, row)));
     }
     const titles = this.#hasBegun ? [] : [this.#begin(rows)];
     return [...titles, ...rows.map((row) => this.#line((column) => cellOf(column, row)))];
@@ -61,7 +62,7 @@ export class Table<R> {
   #line(textOf: (column: Column<R>) => string): string {
     const cells = this.#columns.map(({ column, width }, at) => {
       const text = textOf(column);
-      if (at < this.#columns.length - 1) return text + " ".repeat(width - widthOf(text));
+      if (at < this.#columns.length - 1) return text + " ".repeat(width - stringWidth(text));
       return this.#width === Infinity ? text : clip(text, Math.max(this.#room, LAST_CELL_MIN));
     });
     return cells.join(GAP).trimEnd();

@@ -4,9 +4,10 @@
  * @module
  */
 
+import stringWidth from "string-width";
 import { ignore } from "../../../src/base/waiting/ignore.ts";
 import { UsageError } from "../errors.ts";
-import { clip, printable, widthOf } from "./text.ts";
+import { clip, printable } from "./text.ts";
 
 /** The standard output or the standard error. */
 export interface Outlet {
@@ -75,7 +76,7 @@ export class Terminal {
     if (columns === undefined) return this.note(text);
     const line = clip(printable(this.#censor(text)), columns - 1);
     this.#writeNote(line);
-    this.#progressWidth = widthOf(line);
+    this.#progressWidth = stringWidth(line);
   }
 
   /** Resolves once all notes were written. */

@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { Table } from "../../../cluster/cli/output/table.ts";
-import { clip, durationText, label, printable, sizeText, widthOf } from "../../../cluster/cli/output/text.ts";
+import { clip, durationText, label, printable, sizeText } from "../../../cluster/cli/output/text.ts";
 import { valueLine, valueLines } from "../../../cluster/cli/output/values.ts";
 import { excerptOf } from "../../../src/durable/repair/excerpt.ts";
 
@@ -14,8 +14,7 @@ Deno.test("printable() escapes every control character and keeps JSON equivalent
   assertEquals(["é 😀", "a\n", "a\\n", " a", ""].map(label), ["é 😀", '"a\\n"', '"a\\\\n"', '" a"', '""']);
 });
 
-Deno.test("widthOf() counts terminal columns, and clip() never splits a character", () => {
-  assertEquals(["tea", "茶", "e\u0301", "👩‍👩‍👧"].map(widthOf), [3, 2, 1, 2]);
+Deno.test("clip() counts terminal columns, and never splits a character", () => {
   assertEquals([clip("茶茶茶", 6), clip("茶茶茶", 5), clip("茶茶茶", 4)], ["茶茶茶", "茶茶…", "茶…"]);
   assertEquals([12, 59_990, 61_000, 3_660_000, 9e7].map(durationText), ["12ms", "59.9s", "1m1s", "1h1m", "1d1h"]);
   assertEquals([999, 1_500, 2e9].map(sizeText), ["999 B", "1.5 kB", "2.0 GB"]);

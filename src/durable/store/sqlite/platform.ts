@@ -29,7 +29,8 @@ export interface Channel {
  * The worker bootstrap on Deno, which evaluates the source that it receives. Importing the source as a module doubles
  * the startup time, so that is only the fallback for when a V8 flag forbids `eval`.
  */
-const DENO_LOADER = `import * as sqlite from "node:sqlite";
+const DENO_LOADER = `import * as paths from "node:path";
+  import * as sqlite from "node:sqlite";
   onmessage = async ({ data }) => {
     let main;
     try {
@@ -37,12 +38,12 @@ const DENO_LOADER = `import * as sqlite from "node:sqlite";
     } catch {
       main = (await import("data:text/javascript," + encodeURIComponent("export default " + data))).default;
     }
-    main(self, sqlite);
+    main(self, sqlite, paths);
   };`;
 
 /**
  * Starts a thread. `main` is the source of a function, which is called there with the port to this thread and the
- * module `node:sqlite`. Its messages must be arrays. Closing the channel terminates the thread.
+ * modules `node:sqlite` and `node:path`. Its messages must be arrays. Closing the channel terminates the thread.
  */
 export function startThread<T>(main: string, onMessage: (message: T) => void, failed: (why: string) => void): Channel {
   if (isNode()) return startOnNode(main, onMessage, failed);
@@ -66,7 +67,7 @@ function startOnDeno(main: string): Worker {
 
 /** Bun has `node:worker_threads` too, but needs about 20 ms to load it in both threads. */
 function startOnBun(main: string, failed: (why: string) => void): Worker {
-  const text = `(${main})(self, process.getBuiltinModule("node:sqlite"))`;
+  const text = `(${main})(self, process.getBuiltinModule("node:sqlite"), process.getBuiltinModule("node:path"))`;
   const url = URL.createObjectURL(new Blob([text], { type: "text/javascript" }));
   const worker = new Worker(url);
   worker.addEventListener("close", () => {
@@ -79,7 +80,7 @@ function startOnBun(main: string, failed: (why: string) => void): Worker {
 function startOnNode<T>(main: string, onMessage: (message: T) => void, failed: (why: string) => void): Channel {
   const threads = process.getBuiltinModule("node:worker_threads");
   const text = `const load = process.getBuiltinModule;
-    (${main})(load("node:worker_threads").parentPort, load("node:sqlite"))`;
+    (${main})(load("node:worker_threads").parentPort, load("node:sqlite"), load("node:path"))`;
   // A worker inherits flags and `NODE_OPTIONS`, and with them the program's preloads, which must not run again here.
   // The exception is a process under the permission model, whose worker must inherit the permission flags.
   const isolation = process.permission === undefined ? { execArgv: ["--no-warnings"], env: {} } : {};

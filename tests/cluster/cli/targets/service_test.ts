@@ -1,8 +1,8 @@
 // `--service`, against a real observer.
 
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import stringWidth from "string-width";
 import { Interruption } from "../../../../cluster/cli/errors.ts";
-import { widthOf } from "../../../../cluster/cli/output/text.ts";
 import { workflow } from "../../../../src/durable/mod.ts";
 import { needs } from "../../../support/permissions.ts";
 import {
@@ -26,7 +26,7 @@ Deno.test("`cinema list` and `show` read a running service and fit the terminal 
   await fillShop(shop.entities);
   await assertReads(shop.cinema);
   for (const line of (await ok(shop.cinema("list order", { columns: 80 }))).split("\n")) {
-    assert(widthOf(line) <= 80, line);
+    assert(stringWidth(line) <= 80, line);
   }
 });
 

@@ -3,10 +3,11 @@
  * @module
  */
 
+import { dirname } from "node:path";
 import { backup, DatabaseSync } from "node:sqlite";
 import { NEW_CHAIN } from "../chain.ts";
 import type { CopyRequest } from "../requests.ts";
-import { fileError, files, fullNameOf, infoOf, remove, split } from "./files.ts";
+import { fileError, files, fullNameOf, infoOf, remove } from "./files.ts";
 import { tryLock } from "./lock.ts";
 
 /** Copies the database as it is now. `onProgress` receives the number of pages so far. */
@@ -64,7 +65,7 @@ function startChain(path: string): void {
 /** Syncs a file's folder. Otherwise a power cut could undo the rename of a backup that was reported as complete. */
 function syncFolderOf(path: string): void {
   try {
-    const folder = files.open(split(path)[0], "read");
+    const folder = files.open(dirname(path), "read");
     try {
       folder.sync();
     } finally {

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { basename, dirname, isAbsolute, join } from "node:path";
 import { isForeignLog } from "../chain.ts";
 import { type FileInfo, type Files, platformFiles, type Readable, unlessMissing } from "../platform.ts";
 import type { LogRequest } from "../requests.ts";
@@ -29,25 +30,17 @@ export function remove(path: string): void {
 export function fullNameOf(path: string): string {
   const existing = unlessMissing(() => files.realPath(path));
   if (existing !== undefined) return existing;
-  const [folder, name] = split(path);
+  const folder = dirname(path);
   if (infoOf(path) === undefined) {
     files.makeFolders(folder);
-    const real = files.realPath(folder);
-    // The name must be the one that `realPath` gives once the file exists, which has backslashes on Windows.
-    return real.replace(/[/\\]?$/, real.startsWith("/") ? "/" : "\\") + name;
+    return join(files.realPath(folder), basename(path));
   }
   const link = files.readLink(path);
-  const target = /^([/\\]|[a-z]:)/i.test(link) ? link : `${files.realPath(folder)}/${link}`;
+  // `join` would cancel a ".." against the name before it, which may be a link too.
+  const target = isAbsolute(link) ? link : `${files.realPath(folder)}/${link}`;
   // Do not create the link target's folder: it may be an unmounted volume, and would get a new, empty store.
-  if (infoOf(split(target)[0]) !== undefined) return fullNameOf(target);
+  if (infoOf(dirname(target)) !== undefined) return fullNameOf(target);
   throw fileError("Unusable", `it is a link to ${link}, whose folder does not exist`);
-}
-
-/** The folder that a path is in, and the last part of the path. */
-export function split(path: string): readonly [folder: string, name: string] {
-  const [, folder = ".", name] = /^(?:(.*)[/\\])?([^/\\]*)$/s.exec(path)!;
-  // A root keeps its slash: "C:" alone is the current folder of that drive.
-  return [/^([a-z]:)?$/i.test(folder) ? `${folder}/` : folder, name!];
 }
 
 /** Whether the database at `path` has a non-empty WAL. */

@@ -4,8 +4,9 @@
  * @module
  */
 
+import { dirname } from "node:path";
 import { type OpenFile, unlessMissing } from "../platform.ts";
-import { files, hasLog, split } from "./files.ts";
+import { files, hasLog } from "./files.ts";
 import { nowMs } from "./time.ts";
 
 /** The database, its log and the log's index, as suffixes of the path. */
@@ -33,7 +34,7 @@ export class FileWatch {
   /** Records the identities of the files now at `path`, which are assumed to be the connection's. */
   constructor(path: string) {
     this.#path = path;
-    this.#folder = split(path)[0];
+    this.#folder = dirname(path);
     this.#folderId = this.#inspectFolder(files.identify);
     this.#ids = new Map(SUFFIXES.map((suffix) => [suffix, this.#idOf(suffix)]));
     this.#log = unlessMissing(() => files.open(`${path}-wal`, "read"));
