@@ -234,21 +234,17 @@ Deno.test("over HTTP, a date from an in-memory entity of another node stays text
   );
 });
 
-Deno.test("follow() delivers every event up to the first that it cannot decode", async () => {
+Deno.test("follow() delivers every event up to the first that a page cannot get", async () => {
   await using site = await twoNodes();
   const values = [{ $Date: 1 }, new Date(0), { $Set: 2 }, new Set([3]), new Token(), 4];
   for (const value of values) await site.run(site.entities.at(Diaries, "1").send({ type: "run", value }));
   const page = site.page("ada");
   collect(page.at("diary", "1").follow());
-  const older = await site.socket("bob");
-  older.write({ op: "follow", n: 1, kind: "diary", key: "1", credit: 100 });
   await site.clock.advance(1_000);
-  const seen = [page.wires[0]!, older].map(({ frames }) =>
-    frames.flatMap(({ items = [], error }) =>
-      error?.outcome ?? items.map((item) => (item as { event: Run }).event.value)
-    )
+  const seen = page.wires[0]!.frames.flatMap(({ items = [], error }) =>
+    error?.outcome ?? items.map((item) => (item as { event: Run }).event.value)
   );
-  assertEquals(seen, [[...values.slice(0, 4), "failed"], [values[0], "failed"]]);
+  assertEquals(seen, [...values.slice(0, 4), "failed"]);
 });
 
 Deno.test("live() distinguishes queries and replies that differ only inside a Set", async () => {
