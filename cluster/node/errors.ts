@@ -87,8 +87,9 @@ export type JoinErrorCode = "cluster" | "id-taken" | "unreachable" | "key" | "cl
 /**
  * Thrown when {@linkcode ClusterNode.join} fails. The node has not become a member, and does not retry automatically.
  *
- * For `"key"` and `"cluster"`, use the same `key` and `clusterName` on all nodes. For `"id-taken"`, use another id, or
- * wait until the old node has left or is down. For `"unreachable"`, check `advertise` and the firewall.
+ * For `"key"` and `"cluster"`, use the same `key` and `clusterName` on all nodes. `"id-taken"` and `"unreachable"` are
+ * thrown only after a minute of retries. For the first, use another id. For the second, check `advertise` and the
+ * firewall.
  *
  * @example
  * ```ts

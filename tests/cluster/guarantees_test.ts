@@ -144,7 +144,6 @@ Deno.test("A node of another cluster, without the key, or with an id that is tak
       ["node-3", { key, clusterName: "another" }, "cluster"],
       ["node-3", { key: "another secret of 32 random bytes" }, "key"],
       ["node-3", {}, "key"],
-      ["node-2", { key }, "id-taken"],
     ] as const
   ) {
     await using stranger = new ClusterNode(id, "stranger:7000", { transport, ...options });

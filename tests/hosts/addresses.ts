@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { among, gather } from "../support/node_process.ts";
 import { type Host, startHosts } from "./network.ts";
 import { HANG_MS } from "../support/patience.ts";
@@ -9,11 +9,10 @@ Deno.test("an unreachable node's join is refused with the reason, and the cluste
     await first!.ready();
     await odd.run("ip", "addr", "add", "10.9.0.1/24", "dev", "eth0");
     await using node = await odd.node("odd", { seeds: ["10.0.0.1:7000"], options: { advertise: "10.9.0.1:7000" } });
-    const line = await node.line("turned away", ({ kind }) => kind === "turned-away");
-    assert(
-      line.kind === "turned-away" && /does not accept connections.*10\.9\.0\.1/.test(line.error.message),
-      node.tail,
-    );
+    await node.line("refused", (line) => {
+      if (line.kind !== "event" || line.event.kind !== "refused") return false;
+      return /does not accept connections.*10\.9\.0\.1/.test(line.event.message);
+    });
     assertEquals([await first!.view(), new Set(first!.events())], [["node-1 up"], new Set(["rejected"])]);
   });
 });

@@ -188,13 +188,23 @@ Deno.test("join() with an id in use is refused, and the existing node is unaffec
       JoinError,
       'the id "b" is in use by a node at another address',
     );
-    assertEquals((await cluster.run(joined)).code, "id-taken");
+    assertEquals((await cluster.run(joined, 70_000)).code, "id-taken");
     await cluster.clock.advance(20_000);
     await cluster.run(rival.leave());
   }
   assertEquals([cluster.statuses("a"), cluster.statuses("b")], [["b up"], ["a up"]]);
   assertEquals(a!.members.find(({ id }) => id === "b")?.addr, "b:7000");
   assertEquals(await cluster.run(cluster.at(a!, "desk").send({ type: "echo", text: "still" })), "still");
+});
+
+Deno.test("join() with an id in use succeeds once the node that has the id has left", async () => {
+  await using cluster = new Cluster();
+  const [a, b] = await cluster.start("a", "b");
+  const joined = cluster.node("b", { host: "elsewhere" }).join(["a:7000"]);
+  await cluster.clock.advance(2_000);
+  await cluster.run(b!.leave());
+  await cluster.run(joined);
+  await cluster.until(() => a!.members.some(({ addr, status }) => addr === "elsewhere:7000" && status === "up"));
 });
 
 Deno.test("after a fast restart at the same address, old asks fail and new ones reach the node", async () => {

@@ -1,12 +1,13 @@
 import { assert, assertEquals, assertRejects, assertStrictEquals, assertStringIncludes } from "@std/assert";
 import type { ClusterEvent } from "../../../cluster/node/events.ts";
 import { Joining } from "../../../cluster/node/joining.ts";
-import { JOIN_RETRY_MAX_MS, OTHER_SEEDS_MS, UNREACHABLE_MS } from "../../../cluster/node/limits.ts";
+import { JOIN_RETRY_MAX_MS, OTHER_SEEDS_MS } from "../../../cluster/node/limits.ts";
 import { JoinError } from "../../../cluster/mod.ts";
 import { type LogRecord, setLogger } from "../../../mod.ts";
 import { ConnectError, HandshakeError, type HandshakeErrorCode } from "../../../remote/mod.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { type Lookup, Seeds } from "../../../cluster/node/seeds.ts";
+import { recordLog } from "../../support/recorded_log.ts";
 import { CountingSignal, watch } from "../../support/signals.ts";
 
 const permissions = "none";
@@ -86,10 +87,10 @@ Deno.test({
     const { clock, asked, joining } = stage();
     const done = joining.finish();
     joining.refused("stranger:1", "cluster", "no");
-    joining.refused("a:1", "id-taken", "somebody has that id");
+    joining.refused("a:1", "cluster", "this is another cluster");
     joining.refused("b:1", "cluster", "too late");
-    const error = await assertRejects(() => done, JoinError, "Cannot join through a:1: somebody has that id");
-    assertEquals(error.code, "id-taken");
+    const error = await assertRejects(() => done, JoinError, "Cannot join through a:1: this is another cluster");
+    assertEquals(error.code, "cluster");
     asked.length = 0;
     await clock.advance(60_000);
     joining.synced("b:1");
@@ -312,21 +313,40 @@ Deno.test({
   },
 });
 
+for (const code of ["unreachable", "id-taken"] as const) {
+  Deno.test({
+    name: `a join retries the refusal ${code} for a minute, logs that, and forms no cluster despite firstAfter`,
+    permissions,
+    async fn() {
+      using log = recordLog();
+      const { clock, joining } = stage(["a:1", "b:1"], { firstAfterMs: 1_000 });
+      const done = joining.finish();
+      const state = watch(done);
+      joining.refused("a:1", code, "not yet");
+      await clock.advance(59_999);
+      joining.refused("b:1", code, "not yet");
+      await clock.advance(1);
+      assertEquals(state.ended, "pending");
+      assertEquals(log.records.map(({ message }) => message), [
+        "join() is still waiting, because a:1 has refused this node: not yet. " +
+        "A join retries such a refusal for up to 60 s",
+      ]);
+      joining.refused("a:1", code, "still not");
+      const error = await assertRejects(() => done, JoinError, "Cannot join through a:1: still not");
+      assertEquals(error.code, code);
+    },
+  });
+}
+
 Deno.test({
-  name: "a join rejects as unreachable only if the refusals persist",
+  name: "a join with firstAfter forms a cluster once the seed that refused it has been silent for a minute",
   permissions,
   async fn() {
-    const { clock, joining } = stage();
-    const done = joining.finish();
-    joining.refused("a:1", "unreachable", "nobody listens there");
-    await clock.advance(UNREACHABLE_MS - 1);
-    joining.refused("b:1", "unreachable", "nobody listens there");
-    const state = watch(done);
-    await clock.advance(1);
-    assertEquals(state.ended, "pending");
-    joining.refused("a:1", "unreachable", "nobody listens there");
-    const error = await assertRejects(() => done, JoinError, "Cannot join through a:1: nobody listens there");
-    assertEquals(error.code, "unreachable");
+    using _log = recordLog();
+    const { clock, joining } = stage(["a:1"], { firstAfterMs: 1_000 });
+    joining.refused("a:1", "id-taken", "not yet");
+    await clock.advance(60_000);
+    await joining.finish();
   },
 });
 

@@ -1,7 +1,7 @@
 // A StatefulSet of three pods in virtual time. The cluster's DNS has two replicas, and each caches an answer for 30 s.
 
 import { ActorSystem } from "@cinema/cinema";
-import { ClusterNode, JoinError } from "@cinema/cinema/cluster";
+import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities } from "@cinema/cinema/durable";
 import type { Transport } from "@cinema/cinema/remote";
 import { SeededRandom, type SimulatedProcess, Simulation } from "@cinema/cinema/testing";
@@ -148,11 +148,8 @@ export class StatefulSet {
     });
     const entities = await Entities.open(system, { node });
     if (quorum !== undefined) startVoter(system, node);
-    for (;;) {
-      const error = await node.join([...this.#records.values()].map((ip) => `${ip}:7000`)).catch((error) => error);
-      if (error === undefined) break;
-      if (!(error instanceof JoinError) || error.code !== "unreachable") return this.#exit(pod);
-    }
+    const error = await node.join([...this.#records.values()].map((ip) => `${ip}:7000`)).catch((error) => error);
+    if (error !== undefined) return this.#exit(pod);
     if (quorum !== undefined) await keepQuorum(system, node, { quorum, exit: () => this.#exit(pod) });
     host(entities);
     pod.stop = async () => {
