@@ -3,7 +3,7 @@
 
 import { assertEquals, assertLess, assertRejects } from "@std/assert";
 import type { Message } from "../../mod.ts";
-import { ConnectError, json, NoRouteError, protocol } from "../../remote/mod.ts";
+import { ConnectError, json, NoRouteError, protocol, ReplyLostError } from "../../remote/mod.ts";
 import { DeskProtocol, Office, roundTrip } from "../support/desk.ts";
 import { needs } from "../support/permissions.ts";
 import { recordAll, recordEvents } from "../support/record.ts";
@@ -77,7 +77,7 @@ Deno.test("A tell that has reached its mailbox may be lost unreported when its p
   assertLess((await events).filter(({ kind }) => kind === "dead-letter").length, 200);
 });
 
-Deno.test("A client warns once if it expects a reply that the server's protocol does not define.", async () => {
+Deno.test("An ask fails if its client expects a reply that the server's protocol does not define.", async () => {
   interface Note extends Message<number> {
     readonly type: "note";
     readonly n: number;
@@ -86,18 +86,10 @@ Deno.test("A client warns once if it expects a reply that the server's protocol 
   office.addDesk("old");
   const client = await office.connect();
   const expecting = protocol<Note>({ note: { name: "desk.Note", request: json(), reply: json() } });
-  const { warn } = console;
-  const warnings: string[] = [];
-  console.warn = (text) => warnings.push(text);
-  try {
-    const same = client.remoteAddr("old", DeskProtocol);
-    await same.send({ type: "note", n: 1 });
-    // With a codec on both sides, `undefined` is a value.
-    assertEquals(await same.send({ type: "echo", text: undefined as never }), undefined);
-    assertEquals(warnings, []);
-    for (const n of [2, 3]) await client.remoteAddr("old", expecting).send({ type: "note", n });
-    assertEquals(warnings.map((text) => text.includes('has no reply for "note"')), [true]);
-  } finally {
-    console.warn = warn;
-  }
+  const same = client.remoteAddr("old", DeskProtocol);
+  await same.send({ type: "note", n: 1 });
+  // With a codec on both sides, `undefined` is a value.
+  assertEquals(await same.send({ type: "echo", text: undefined as never }), undefined);
+  const asked = client.remoteAddr("old", expecting).send({ type: "note", n: 2 });
+  await assertRejects(() => asked, ReplyLostError, 'has no reply for "note"');
 });
