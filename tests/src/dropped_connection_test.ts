@@ -51,7 +51,7 @@ for (const [name, end] of Object.entries({ restart, stop })) {
 }
 
 Deno.test(
-  "a reader of the events gets a dropped connection open, except at a stop",
+  "a dropped connection is closed even if the events have a reader",
   { permissions: "none" },
   async () => {
     const closes = { restart: 0, stop: 0 };
@@ -61,7 +61,7 @@ Deno.test(
       await dropItem(stage, { end, dispose: () => closes[name]++ });
       await events.cancel();
     }
-    assertEquals(closes, { restart: 0, stop: 1 });
+    assertEquals(closes, { restart: 1, stop: 1 });
   },
 );
 

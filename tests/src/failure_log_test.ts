@@ -1,7 +1,8 @@
 import { assertEquals, assertMatch, assertRejects, assertStrictEquals } from "@std/assert";
-import { LateReply, MailboxClosedError, Rejection, SupervisorStrategy } from "../../mod.ts";
+import { ActorSystem, LateReply, MailboxClosedError, Rejection, SupervisorStrategy } from "../../mod.ts";
+import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { recordLog } from "../support/recorded_log.ts";
-import { act, Stage } from "../support/scripted.ts";
+import { act, Scripted, Stage } from "../support/scripted.ts";
 
 const error = new Error("Down");
 const failing = act(() => Promise.reject(error));
@@ -21,7 +22,7 @@ Deno.test("a fatal error is logged with advice even if an asker gets it, and is 
   assertEquals(stage.unobserved, []);
 });
 
-Deno.test("a failed ask is not logged if the actor survives or has a watcher", async () => {
+Deno.test("a failed ask is logged only if the actor ends, even if it has a watcher", async () => {
   using log = recordLog();
   await using stage = new Stage();
   const resuming = await stage.spawn("a", {}, { strategy: SupervisorStrategy.resume });
@@ -30,7 +31,23 @@ Deno.test("a failed ask is not logged if the actor survives or has a watcher", a
   await assertRejects(() => watched.send(act(() => Promise.reject(new Rejection("No")))));
   for (const addr of [resuming, watched]) await assertRejects(() => addr.send(failing));
   await stage.clock.settle();
-  assertEquals(log.records, []);
+  assertEquals(log.records.map(({ code, subject }) => `${code} ${subject}`), ["actor-ended /b"]);
+});
+
+Deno.test("a child's crash is logged once, despite a terminated hook and a reader of the events", async () => {
+  using log = recordLog();
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock });
+  system.events.getReader();
+  let notices = 0;
+  system.spawn(() =>
+    new Scripted({
+      started: (ctx) => void ctx.spawnChild(() => new Scripted(), { name: "child" }).trySend(failing),
+      terminated: () => void notices++,
+    })
+  );
+  await clock.settle();
+  assertEquals({ notices, codes: log.records.map(({ code }) => code) }, { notices: 1, codes: ["actor-ended"] });
 });
 
 Deno.test("an actor that runs out of restarts is logged, without the advice to use a strategy", async () => {

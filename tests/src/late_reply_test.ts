@@ -13,7 +13,6 @@ import {
 import { type Instrument, setInstrument } from "../../src/runtime/reporting/instrument.ts";
 import { deadLetters, recordEvents } from "../support/record.ts";
 import { act, boom, hang, Scripted, Stage } from "../support/scripted.ts";
-import { recordLog } from "../support/recorded_log.ts";
 
 const answer = (reply: LateReply<unknown>) => act(() => reply);
 
@@ -359,8 +358,7 @@ Deno.test("an ask waiting on LateReply.resolve(promise) rejects on a timeout, a 
 
 const error = new Error("Down");
 
-Deno.test("a LateReply error with no caller is a failed event, or is logged after shutdown", async () => {
-  using log = recordLog();
+Deno.test("a LateReply error with no caller is a failed event, and is reported even after shutdown", async () => {
   const stage = new Stage();
   const events = Array.fromAsync(stage.system.events);
   const addr = await stage.spawn("a");
@@ -372,6 +370,5 @@ Deno.test("a LateReply error with no caller is a failed event, or is logged afte
   late.reject(new Error("Later"));
   await stage.clock.settle();
   assertEquals((await events).filter(({ kind }) => kind === "failed"), [{ kind: "failed", addr, error }]);
-  assertEquals(log.records.map(({ message }) => message), ["Actor /a failed: Error: Later"]);
-  assertEquals(stage.unobserved, []);
+  assertEquals(stage.unobserved.map(({ error }) => `${error}`), [`${error}`, "Error: Later"]);
 });

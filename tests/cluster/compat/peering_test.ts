@@ -188,7 +188,7 @@ Deno.test("startCompatServer() rejects before the server starts, when called twi
   await assertRejects(() => node.startCompatServer(0), CinemaError, "twice");
 });
 
-Deno.test("a lost tell to a Cinema-rs node is a dead-letter event, and is not logged while events are read", async () => {
+Deno.test("a lost tell to a Cinema-rs node is a dead-letter event, and is logged", async () => {
   const { error } = console;
   const lines: unknown[] = [];
   console.error = (line) => lines.push(line);
@@ -203,5 +203,5 @@ Deno.test("a lost tell to a Cinema-rs node is a dead-letter event, and is not lo
   const store = new ClusterClient(node).remoteAddr("rust-store", KvProtocol);
   assertEquals(await store.doSend({ type: "unknown" } as never), "refused");
   await node.leave();
-  assertEquals([(await events).filter(({ kind }) => kind === "dead-letter").length, lines], [1, []]);
+  assertEquals([(await events).filter(({ kind }) => kind === "dead-letter").length, lines.length], [1, 1]);
 });

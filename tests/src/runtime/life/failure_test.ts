@@ -198,7 +198,7 @@ Deno.test("a rejected promise that a handler does not await does not fail the ac
   assertEquals(late.length, 1);
 });
 
-Deno.test("onUnobservedFailure runs once for a failure, unless an asker, watcher or event reader sees it", async () => {
+Deno.test("onUnobservedFailure runs once for a failure, unless an asker or a watcher sees it", async () => {
   await using stage = new Stage();
   const { clock, system, unobserved } = stage;
   const fail = async (observe: (addr: Addr<Do>) => unknown): Promise<number> => {
@@ -222,9 +222,8 @@ Deno.test("onUnobservedFailure runs once for a failure, unless an asker, watcher
   await clock.settle();
   assertEquals(unobserved.splice(0).map(({ reason }) => reason), ["restart-limit"]);
   const reader = system.events.getReader();
-  assertEquals(await fail(() => {}), 0);
-  await reader.cancel();
   assertEquals(await fail(() => {}), 1);
+  await reader.cancel();
 });
 
 Deno.test("onUnobservedFailure gets reason and error, and skips normal stops and failures that a parent sees", async () => {
