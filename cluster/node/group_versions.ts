@@ -6,12 +6,12 @@
 import type { Location } from "../directory/entry.ts";
 import { groupNameOf } from "../directory/groups.ts";
 import type { CoreEvent } from "./core.ts";
-import { flagNameOf } from "./stopping_flags.ts";
+import { flagNameOf, GROUP_FLAGS } from "./group_flags.ts";
 
 /** The versions of the groups that a pool has resolved. A group loses its version at any event that may affect it. */
 export class GroupVersions {
   readonly #groups: Map<string, { readonly version: number; readonly flags: readonly string[] }> = new Map();
-  /** The group that each stopping flag would affect, which the flag's name does not reveal. */
+  /** The group that each flag would affect, which the flag's name does not reveal. */
   readonly #groupsByFlag: Map<string, string> = new Map();
 
   /** The version of a group, unless the group may have changed since it was added. */
@@ -22,7 +22,7 @@ export class GroupVersions {
   /** Gives a group a version, unless it has one. An empty group gets none, because no event might ever remove it. */
   add(group: string, members: readonly Location[], version: number): void {
     if (members.length === 0 || this.#groups.has(group)) return;
-    const flags = members.map((member) => idOf(flagNameOf(member), member));
+    const flags = members.flatMap((member) => GROUP_FLAGS.map((flag) => idOf(flagNameOf(member, flag), member)));
     for (const flag of flags) this.#groupsByFlag.set(flag, group);
     this.#groups.set(group, { version, flags });
   }

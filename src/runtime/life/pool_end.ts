@@ -1,17 +1,19 @@
 /**
- * Tells the layers above when a pool ends. A pool is not an actor, so its life is that of its last worker.
+ * Tells the layers above when a pool ends or backs off. A pool is not an actor, so its life is that of its last worker.
  * @module
  */
 
 import type { ActorRef } from "../../addr.ts";
 import { PoolAddr } from "../sending/pool_addr.ts";
 import type { Terminated } from "../../watch.ts";
+import { cellOf } from "../sending/sending.ts";
+import { isInLongBackoff, onLongBackoff } from "./long_backoff.ts";
 import { onStopping } from "./stopping.ts";
 
 /** The callbacks of {@linkcode followPool}. Each is called synchronously, and immediately if its event has passed. */
 interface PoolListener {
   /** Called when no worker takes messages any more. */
-  readonly stopping: () => void;
+  readonly stopping?: () => void;
   /** Called when all workers have ended, with the last notice, or the last worker's if all had ended before. */
   readonly ended: (last: Terminated) => void;
 }
@@ -31,7 +33,7 @@ export function followPool(ref: ActorRef<never>, { stopping, ended }: PoolListen
     if (worker !== undefined) {
       unsubscribe = onStopping(worker.addr, () => awaitStop(index + 1));
     } else {
-      stopping();
+      stopping?.();
       awaitEnd(0, workers.at(-1)!.terminated);
     }
   }
@@ -45,6 +47,21 @@ export function followPool(ref: ActorRef<never>, { stopping, ended }: PoolListen
 
   awaitStop(0);
   return () => unsubscribe?.();
+}
+
+/**
+ * Reports whether a local actor, or every living worker of a local pool, is in a long backoff: immediately, and whenever
+ * that may have changed. Returns a function that unsubscribes.
+ */
+export function followBackoff(ref: ActorRef<never>, report: (isInBackoff: boolean) => void): () => void {
+  const cell = cellOf(ref);
+  const workers = cell === undefined ? PoolAddr.cellsOf(ref) : [cell];
+  const check = () => {
+    report(workers.every((worker) => isInLongBackoff(worker) || !worker.isAlive) && workers.some(isInLongBackoff));
+  };
+  const subscriptions = workers.map((worker) => onLongBackoff(worker, check));
+  check();
+  return () => subscriptions.forEach((unsubscribe) => unsubscribe());
 }
 
 /** Whether `next` has all living workers of `pool`. It is true if `pool` is no pool of local workers. */

@@ -9,6 +9,7 @@ import { isCancelling, waitForCancellations } from "./cancellation.ts";
 import type { Cell } from "./cell.ts";
 import type { Children } from "./children.ts";
 import { Delay } from "../../base/waiting/delay.ts";
+import { noteBackoff } from "./long_backoff.ts";
 import { claimPortWait, waitForRelease } from "./port_release.ts";
 
 /** One failure that restarts a group. */
@@ -71,6 +72,7 @@ export class RestartGroup {
     // This restart also covers the members that have failed in the meantime.
     this.#requests = this.#requests.filter((request) => !members.includes(request.failed));
     if (backoffMs > 0 && !this.#isCancelled) {
+      for (const member of members) noteBackoff(member, backoffMs);
       const backoff = new Delay(this.#clock, backoffMs);
       this.#interrupt = backoff.end;
       await backoff.over;

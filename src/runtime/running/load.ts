@@ -1,15 +1,20 @@
 /**
- * How much an actor has to do, for pools that choose the least busy one.
+ * How much an actor has to do, and whether it can answer at all, for the pools that choose among actors.
  * @module
  */
 
+import { isInLongBackoff } from "../life/long_backoff.ts";
 import { openAsksOf } from "../sending/ask.ts";
 import { cellOf } from "../sending/sending.ts";
 
-/** The address of an actor in another process, which knows only what this process has sent there. */
+/** The load of an actor that cannot answer now. It is below `Infinity`, because its messages wait and do not fail. */
+export const UNREADY: number = Number.MAX_VALUE;
+
+/** The address of a pool, or of an actor in another process, which knows only what this process has sent there. */
 export interface Loaded {
   /**
-   * Asks without an answer, and tells that the mailbox is not known to have. Infinite if a message would fail now.
+   * Asks without an answer, and tells that the mailbox is not known to have. Infinite if a message would fail now, and
+   * {@linkcode UNREADY} if the actor is known to be unable to answer.
    *
    * @ignore
    */
@@ -19,6 +24,16 @@ export interface Loaded {
 /** How many messages an actor has not finished, as far as its address knows. */
 export function loadOf(ref: object): number {
   const cell = cellOf(ref);
-  if (cell === undefined) return (ref as Partial<Loaded>)["~load"] ?? 0;
+  if (cell === undefined) return reportedLoadOf(ref);
+  if (isInLongBackoff(cell)) return UNREADY;
   return cell.queued + (cell.mailboxIfAny?.waitingMessages ?? 0) + (cell.isBusy ? 1 : 0) + openAsksOf(cell);
+}
+
+function reportedLoadOf(ref: Partial<Loaded>): number {
+  try {
+    return ref["~load"] ?? 0;
+  } catch {
+    // Behind a user's `Proxy`, the getter cannot read its private fields.
+    return 0;
+  }
 }

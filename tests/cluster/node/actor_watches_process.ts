@@ -5,7 +5,7 @@ import { ActorWatches } from "../../../cluster/node/actor_watches.ts";
 
 declare function gc(): void;
 
-const watches = new ActorWatches({ lookup: () => undefined, hosts: () => [] });
+const watches = new ActorWatches({ lookup: () => undefined, hosts: () => [], lastReplies: () => undefined });
 for (let key = 0; key < 1_000; key++) watches.watchable("bank", `key ${key}`);
 const kept = watches.watchable("bank", "kept");
 const before = watches.size;

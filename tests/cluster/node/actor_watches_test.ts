@@ -12,6 +12,7 @@ function stage() {
   const watches = new ActorWatches({
     lookup: (name) => hosts.find((host) => host.name === name),
     hosts: (name) => hosts.filter((host) => host.name === name),
+    lastReplies: () => undefined,
   });
   const heard: string[] = [];
   const watch = (name = "bank", key = "k", label = name) =>
