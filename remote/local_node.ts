@@ -4,6 +4,7 @@
  */
 
 import type { ActorRef, AnyMessage } from "../mod.ts";
+import { refuseUnknown } from "../src/spi.ts";
 
 /**
  * An actor and its public name, for use with a {@linkcode MessageRouter}.
@@ -91,6 +92,7 @@ export class LocalNode {
     if (options === undefined || options === null) {
       throw new TypeError('Cannot create a handler without a name: write node.handler(addr, { name: "..." })');
     }
+    refuseUnknown({ call: "handler()", names: ["name"] }, options);
     const name = checkName("an actor", options.name);
     return new LocalHandler(addr as unknown as ActorRef<AnyMessage>, name, this.id);
   }

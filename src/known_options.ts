@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { SendOptions } from "./addr.ts";
 import type { ActorSystemOptions, ShutdownOptions, SpawnOptions, SystemStopOptions } from "./options.ts";
 import { type KnownOptions, optionNames } from "./base/options/check_options.ts";
 
@@ -20,6 +21,7 @@ export const SYSTEM_OPTIONS: KnownOptions = {
     "surviveUnhandledRejections",
   ),
   unlisted: PROCESS_FIELDS,
+  flags: ["surviveUnhandledRejections"],
 };
 
 /** The options of a new actor. */
@@ -44,4 +46,14 @@ export const SPAWN_OPTIONS: KnownOptions = {
 export const STOP_OPTIONS: KnownOptions = {
   call: "stop() or shutdown()",
   names: optionNames<SystemStopOptions & ShutdownOptions>()("drain", "timeout"),
+  flags: ["drain"],
+};
+
+/** The options of an ask or a tell, to any address. */
+export const SEND_OPTIONS: KnownOptions = {
+  call: "An ask or a tell",
+  names: optionNames<SendOptions>()("timeout", "signal"),
+  // One address passes these to another.
+  unlisted: ["~repliedLate", "wholeTimeout", "encoded", "streamed"],
+  instead: { idempotencyKey: "entities.at(kind, key, { idempotencyKey })" },
 };

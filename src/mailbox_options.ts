@@ -6,6 +6,7 @@
 import { checkNumber } from "./base/options/check_number.ts";
 import { MAILBOX_CAPACITY } from "./base/limits.ts";
 import type { AnyMessage } from "./message.ts";
+import { type KnownOptions, refuseUnknown } from "./base/options/check_options.ts";
 
 /**
  * Options that bound an actor's mailbox. A message counts from the moment it is accepted until its handler starts. Stop
@@ -60,12 +61,15 @@ export interface MailboxOptions<in M extends AnyMessage> {
   readonly maxWaiting?: number;
 }
 
+const STRATEGY_OPTIONS: KnownOptions = { call: "The option mailbox", names: ["highWaterMark", "size"] };
+
 /** Validates the options, so that `spawn` throws on an invalid one. */
 export function checkMailboxOptions(options: MailboxOptions<never>): void {
   const { capacity, mailbox, maxWaiting } = options;
   if (capacity !== undefined && mailbox !== undefined) {
     throw new TypeError("Cannot use both capacity and mailbox: set the highWaterMark of mailbox instead of capacity");
   }
+  refuseUnknown(STRATEGY_OPTIONS, mailbox);
   if (mailbox?.size !== undefined && typeof mailbox.size !== "function") {
     throw new TypeError("Cannot create a mailbox: mailbox.size must be a function that returns the size of a message");
   }

@@ -7,6 +7,7 @@ import { parseArgs } from "node:util";
 import { checkKey, checkKindName } from "../../src/durable/common/kind.ts";
 import { textOf } from "../../src/base/data/error_text.ts";
 import { parseTime, TIME_FORMS } from "../observer/stored/times.ts";
+import { nearestName } from "../../src/base/options/nearest_name.ts";
 import type { Command, Option } from "./command.ts";
 import { UsageError } from "./errors.ts";
 
@@ -139,20 +140,8 @@ export function asUsage<T>(check: () => T): T {
 
 /** Suggests the name that is closest to a misspelled one. The sentence is empty if none is close. */
 export function suggestion(given: string, names: readonly string[], prefix = ""): string {
-  const ranked = names.map((name) => ({ name, distance: distanceOf(given.slice(0, 100).toLowerCase(), name) }));
-  const [best] = ranked.filter(({ distance }) => distance <= 2).sort((a, b) => a.distance - b.distance);
-  return best === undefined ? "" : `. Did you mean ${prefix}${best.name}?`;
-}
-
-/** The edit distance: how many characters must be added, removed or replaced to turn one text into the other. */
-function distanceOf(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, at) => at);
-  for (let i = 0; i < a.length; i++) {
-    const next = [i + 1];
-    for (let j = 0; j < b.length; j++) next.push(Math.min(next[j]! + 1, row[j + 1]! + 1, row[j]! + +(a[i] !== b[j])));
-    row = next;
-  }
-  return row.at(-1)!;
+  const nearest = nearestName(given, names);
+  return nearest === undefined ? "" : `. Did you mean ${prefix}${nearest}?`;
 }
 
 function checkValue({ name, value, inlineValue }: GivenOption, option: Option): void {

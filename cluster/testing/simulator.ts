@@ -3,7 +3,7 @@
  * @module
  */
 
-import { refuseText } from "../../src/spi.ts";
+import { refuseText, refuseUnknown } from "../../src/spi.ts";
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { checkConfig, type MembershipConfig, PRESETS } from "../membership/config.ts";
 import type { NodeStatus } from "../membership/member.ts";
@@ -23,6 +23,7 @@ import type {
 import { addrOf, CLUSTER_TAG, Population } from "./population.ts";
 import { SimulationError, Trace } from "./trace.ts";
 import { hasOneDirectory, hasOneView, updatesMax } from "./views.ts";
+import { CRASH_OPTIONS, NETWORK_OPTIONS, PARTITION_OPTIONS, SIMULATOR_OPTIONS } from "./known_options.ts";
 
 const FIRST = "node-1";
 
@@ -64,8 +65,11 @@ export class ClusterSimulator {
 
   /** Starts all nodes. */
   constructor(options: ClusterSimulatorOptions) {
+    refuseUnknown(SIMULATOR_OPTIONS, options);
     const { nodes, seed, preset = "lan", tuning, network, isFormed = true, traceMax = 1_000 } = options;
     const { countsFalseDowns = false, graceMs = 60_000 } = options;
+    refuseUnknown(NETWORK_OPTIONS, network);
+    refuseUnknown({ call: "The option tuning", names: Object.keys(PRESETS.lan) }, tuning);
     this.#seed = seed;
     const random = new SeededRandom(seed);
     const now = () => this.#engine.now;
@@ -159,6 +163,7 @@ export class ClusterSimulator {
 
   /** Kills a process. Its connections break and its port closes; with `isFast: false`, the host goes silent instead. */
   crash(host: string, options?: CrashOptions): void {
+    refuseUnknown(CRASH_OPTIONS, options);
     const dead = this.#host(host);
     const isFast = options?.isFast !== false;
     this.#fault(dead, isFast ? "dies" : "is gone with its host");
@@ -169,6 +174,7 @@ export class ClusterSimulator {
 
   /** Starts a node with a new uid, on a new host or on one whose process has ended. */
   start(host: string, options?: StartOptions): void {
+    refuseUnknown({ call: "start()", names: ["id", "seeds"] }, options);
     const started = this.#boot(host, options?.id ?? host);
     this.#fault(started, "starts");
     this.#checker.looked();
@@ -217,6 +223,7 @@ export class ClusterSimulator {
 
   /** Changes the network conditions. With `from` and `to`, only for packets between those hosts in that direction. */
   setNetwork(options: Partial<SimulatedNetworkOptions>, from?: readonly string[], to?: readonly string[]): void {
+    refuseUnknown(NETWORK_OPTIONS, options);
     this.#network.set(options, from, to);
   }
 
@@ -226,11 +233,13 @@ export class ClusterSimulator {
    * @returns A handle whose `heal()` ends the partition.
    */
   partition(from: readonly string[], to: readonly string[], options?: PartitionOptions): NetworkFault {
+    refuseUnknown(PARTITION_OPTIONS, options);
     return this.#cut(from, to, options?.isOneWay ?? false, false);
   }
 
   /** Holds back all packets between two groups of hosts, and delivers them together when the fault is healed. */
   clog(from: readonly string[], to: readonly string[], options?: PartitionOptions): NetworkFault {
+    refuseUnknown(PARTITION_OPTIONS, options);
     return this.#cut(from, to, options?.isOneWay ?? false, true);
   }
 
@@ -262,6 +271,7 @@ export class ClusterSimulator {
 
   /** Registers an actor on a host. */
   register(host: string, name: string, options?: RegisterActorOptions): void {
+    refuseUnknown({ call: "register()", names: ["actorType", "group"] }, options);
     const type = options?.actorType ?? "actor";
     this.#engine.do(this.#host(host), (core, now) => core.register(name, type, options?.group ?? false, now));
   }

@@ -5,6 +5,7 @@
 
 import { MemoryStore } from "../durable/store/memory/store.ts";
 import { checkNumber } from "../base/options/check_number.ts";
+import { refuseUnknown } from "../base/options/check_options.ts";
 import { play, type Story } from "./scenario_runner.ts";
 
 /** Options for {@linkcode killEverywhere}. */
@@ -91,6 +92,7 @@ export async function killEverywhereOn(
   story: Story,
   options?: KillOptions,
 ): Promise<number> {
+  refuseUnknown({ call: "killEverywhere()", names: ["kills", "maxPoints", "downtime"] }, options);
   const { kills = 1, maxPoints = Infinity, downtime = 0 } = options ?? {};
   if (kills !== 1 && kills !== 2) throw new RangeError(`Cannot kill ${kills} times in a run: kills must be 1 or 2`);
   if (maxPoints !== Infinity) checkNumber("maxPoints", maxPoints, { isWhole: true, min: 0 });

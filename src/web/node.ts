@@ -3,7 +3,7 @@
  * @module
  */
 
-import { backgroundClock, ignore } from "../spi.ts";
+import { backgroundClock, ignore, refuseUnknown } from "../spi.ts";
 import { SUBPROTOCOL } from "./browser/wire.ts";
 import type { Gateway } from "./gateway.ts";
 import { WAIT_MS } from "./limits.ts";
@@ -144,6 +144,7 @@ export function nodeHandlers(
   sockets: NodeSocketServer,
   options: NodeOptions = {},
 ): NodeHandlers {
+  refuseUnknown({ call: "nodeHandlers()", names: ["path"] }, options);
   const { path } = options;
   if (path !== undefined && !/^\/[^?#]*$/.test(path)) {
     throw new TypeError(`Cannot serve a gateway at ${JSON.stringify(path)}: write a path such as "/api"`);

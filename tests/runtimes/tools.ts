@@ -1,7 +1,7 @@
 // The package under the tools that people use on Node.js: loaders, test runners, bundlers, and flags that threads
 // inherit. Each runs the program in `tools/`.
 
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects, assertRejects } from "@std/assert";
 import { edited } from "../examples/edited.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
@@ -193,7 +193,7 @@ export async function testThreads(project: Project): Promise<void> {
   if (name !== "Bun") assertEquals(await project.run(limited), RESULT);
   const flag =
     { "Deno": "--v8-flags=--max-old-space-size=256", "Node.js": "--max-old-space-size=256", "Bun": "" }[name];
-  assertMatch(await project.run(`${flag} ${limited}`), /^Cannot limit threads to a heapMbMax of 64: .*\n1 2 hello$/);
+  await assertRejects(() => project.run(`${flag} ${limited}`), Error, "Cannot limit threads to a heapMbMax of 64");
 }
 
 /** Builds the manual's threads with webpack, and runs them where only the build is deployed. */

@@ -17,6 +17,7 @@ import type { Incarnation } from "./incarnation.ts";
 import { pipe } from "../running/pipe.ts";
 import { wrongAddressError } from "../sending/method_caller.ts";
 import { cellOf } from "../sending/sending.ts";
+import { refuseMisplaced } from "../../base/options/check_options.ts";
 import { spawnCell } from "./spawn.ts";
 import { type Watchable, watchableOf } from "./watchable.ts";
 import { watchChild } from "./watches.ts";
@@ -81,15 +82,18 @@ export class ActorContext implements Context<AnyMessage> {
     child.requestStop("stopped");
   }
 
-  sleep(ms: number): Promise<void> {
+  sleep(ms: number, misplaced?: unknown): Promise<void> {
+    refuseMisplaced("ctx.sleep()", misplaced);
     return this.#incarnation.sleep(checkDelay("ms", ms));
   }
 
-  runLater(ms: number, msg: AnyMessage): TimerHandle {
+  runLater(ms: number, msg: AnyMessage, misplaced?: unknown): TimerHandle {
+    refuseMisplaced("ctx.runLater() of an ordinary actor", misplaced);
     return this.#incarnation.startTimer(msg, checkDelay("ms", ms));
   }
 
-  runInterval(ms: number, msg: AnyMessage): TimerHandle {
+  runInterval(ms: number, msg: AnyMessage, misplaced?: unknown): TimerHandle {
+    refuseMisplaced("ctx.runInterval() of an ordinary actor", misplaced);
     checkNumber("ms", ms, { above: 0 });
     return this.#incarnation.startTimer(msg, ms, ms);
   }

@@ -7,6 +7,7 @@ import type { Clock } from "../../../base/clock.ts";
 import { checkNumber } from "../../../base/options/check_number.ts";
 import { SHARDS } from "../limits.ts";
 import type { Backend, Store } from "../store.ts";
+import { refuseUnknown } from "../../../base/options/check_options.ts";
 import { MemoryShard, type MemoryStoreState } from "./shard.ts";
 import { SharedMemory } from "./shared.ts";
 
@@ -61,6 +62,7 @@ export class MemoryStore implements Store {
 
   /** Creates an empty store. */
   constructor(options?: MemoryStoreOptions) {
+    refuseUnknown({ call: "new MemoryStore()", names: ["forgets", "shards"], flags: ["forgets"] }, options);
     const { forgets = true, shards = SHARDS } = options ?? {};
     this.#shards = checkNumber("shards", shards, { isWhole: true, min: 1 });
     this.#storeState = { forgets, checksBuiltIns: false, failures: 0, shards: new Map() };

@@ -8,6 +8,8 @@ import { ignore } from "../../../base/waiting/ignore.ts";
 import { StoreError } from "../../common/errors.ts";
 import { compactActors, type Compaction, compactionResultOf, type CompactOptions } from "../compaction.ts";
 import type { Backend, ProgressOptions, Store } from "../store.ts";
+import { refuseUnknown } from "../../../base/options/check_options.ts";
+import { KNOWN_OPTIONS } from "../../common/known_options.ts";
 import { SqliteEngine } from "./engine.ts";
 import { RawDatabaseFile } from "./raw_file.ts";
 import { openFile } from "./open.ts";
@@ -95,6 +97,7 @@ export class SqliteStore implements Store {
    * ```
    */
   static async open(path: string | URL, options?: SqliteStoreOptions): Promise<SqliteStore> {
+    refuseUnknown({ call: "SqliteStore.open()", names: ["durability"] }, options);
     const { durability = "power-cut" } = options ?? {};
     if (durability !== "power-cut" && durability !== "crash") {
       throw new TypeError(`Cannot open a store: durability must be "power-cut" or "crash", but is "${durability}"`);
@@ -270,6 +273,7 @@ export class SqliteStore implements Store {
   }
 
   #transferContext(options: ProgressOptions | undefined): Transfer {
+    refuseUnknown(KNOWN_OPTIONS.progress, options);
     const { signal, onProgress } = options ?? {};
     return { thread: this.#thread, path: this.#path, signal: this.#withCloseSignal(signal), onProgress };
   }
