@@ -7,8 +7,6 @@ import type { Context } from "../context.ts";
 import { webStreams } from "../base/platform/web_streams.ts";
 import { ReplySource } from "./running/reply_source.ts";
 
-const replyStreams: WeakSet<ReadableStream> = new WeakSet();
-
 /**
  * Creates a stream for a reply, whose work starts at the first read, and ends with its reader or its actor.
  *
@@ -54,12 +52,5 @@ export function replyStream<T>(
   if (typeof ctx?.sleep !== "function" || ctx.signal === undefined || typeof open !== "function") {
     throw new TypeError("Cannot create a stream: write replyStream(ctx, (signal) => chunks), in an ordinary actor");
   }
-  const stream = new (webStreams().ReadableStream)<T>(new ReplySource<T>(ctx, open), { highWaterMark: 0 });
-  replyStreams.add(stream);
-  return stream;
-}
-
-/** Whether {@linkcode replyStream} has created a stream, so that no warning must advise that function. */
-export function isReplyStream(stream: ReadableStream): boolean {
-  return replyStreams.has(stream);
+  return new (webStreams().ReadableStream)<T>(new ReplySource<T>(ctx, open), { highWaterMark: 0 });
 }

@@ -1,7 +1,7 @@
 // Replies and attached streams over files and child processes, whose `error` events each runtime handles its own way.
 
 import { assertEquals, assertRejects } from "@std/assert";
-import { blocks, read } from "./pages.ts";
+import { read } from "./pages.ts";
 import type { Project } from "./project.ts";
 
 const LOGS = await read("examples/node/logs.ts");
@@ -13,10 +13,8 @@ function playerOf(project: Project, file: string): (scene: string) => Promise<st
 
 /** Runs the manual's examples and less careful programs, each with readers that leave. */
 export async function testReplyStreams(project: Project): Promise<void> {
-  const recipes = blocks(await read("examples/guide/reference/remote_actors_and_clusters.md"), "ts");
   await project.write({
     "logs.ts": LOGS,
-    "abortable.ts": recipes.find((code) => code.includes("function abortable"))!,
     "reply_streams.ts": await read("tests/runtimes/reply_streams_program.ts"),
   });
   const play = playerOf(project, "reply_streams.ts");

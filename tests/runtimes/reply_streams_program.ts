@@ -56,7 +56,6 @@ const SCENES: Record<string, () => Promise<void>> = {
     console.log(await outcomeOf(logs.follow()));
   },
   async stalledReader() {
-    const { abortable } = await import(import.meta.resolve("./abortable.ts"));
     const ended = Promise.withResolvers<string>();
     const stop = new AbortController();
     function* open(): Generator<number> {
@@ -66,8 +65,8 @@ const SCENES: Record<string, () => Promise<void>> = {
         ended.resolve("ended");
       }
     }
-    await abortable(await host.answer({ open }), stop.signal).getReader().read();
-    // The reader takes no further chunk, so a pipe that reads ahead gets stuck in a write.
+    await (await host.answer({ open }, { signal: stop.signal })).getReader().read();
+    // The reader takes no further chunk, and the abort must not wait for it.
     await sleep(20);
     stop.abort();
     console.log(await ended.promise);

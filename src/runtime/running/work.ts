@@ -11,6 +11,7 @@ import type { AnyMessage } from "../../message.ts";
 import { HandlerAbandonedError } from "../../errors/message_errors.ts";
 import { failedError, gaveUpError, holdOpen, type PendingAsk } from "../sending/ask.ts";
 import { abortAs } from "../sending/sender.ts";
+import { cancelStreamsIn } from "../sending/streams_in_reply.ts";
 import { firstWaitOf } from "../sending/waits.ts";
 import type { Cell } from "../life/cell.ts";
 import { REPORTS_LATE_ERRORS } from "../life/durable_hooks.ts";
@@ -67,16 +68,26 @@ export class OpenTurn implements Work {
 export function succeed(cell: Cell, incarnation: Incarnation, work: Work, value: unknown): void {
   if (isLateReply(value)) return void answerLater(cell, incarnation, work, value);
   work.handling?.succeeded();
-  work.ask?.succeed(value);
+  answer(work, value);
+}
+
+/**
+ * Gives a handler's result to its asker. The result of a tell is cancelled if it is a stream, but is not searched for
+ * streams, which would slow down every tell to a method that returns an object.
+ */
+export function answer({ ask, turn }: Work, value: unknown): void {
+  if (ask !== undefined) ask.succeed(value);
+  else if (turn === undefined) cancelStreamsIn(value, 0);
 }
 
 /** The runtime for the late replies of an actor that reports their errors itself. */
-const QUIET: LateReplyRuntime<Cell, PendingAsk> = { holdOpen, abortAs };
+const QUIET: LateReplyRuntime<Cell, PendingAsk> = { holdOpen, abortAs, discard: cancelStreamsIn };
 
 /** The runtime for the late replies of all other actors. */
 const REPORTING: LateReplyRuntime<Cell, PendingAsk> = {
   holdOpen,
   abortAs,
+  discard: cancelStreamsIn,
   reportFailure: (cell, error) => cell.survive({ error, isKnown: false }),
 };
 
@@ -93,7 +104,7 @@ export function answerLater(cell: Cell, incarnation: Incarnation, work: Work, re
 /** Drops the result of a handler that timed out or was abandoned. If it is a late reply, its error is reported. */
 export function ignoreResult(cell: Cell, value: unknown, ask: PendingAsk | undefined): void {
   try {
-    if (!isLateReply(value)) return;
+    if (!isLateReply(value)) return cancelStreamsIn(value);
     promiseReply(value, cell.options[REPORTS_LATE_ERRORS] ? QUIET : REPORTING, cell, ask);
   } catch (error) {
     cell.survive({ error, isKnown: false });

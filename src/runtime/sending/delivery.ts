@@ -7,7 +7,7 @@ import type { ActorRef, SendResult } from "../../addr.ts";
 import type { AnyMessage } from "../../message.ts";
 import { PoolAddr } from "./pool_addr.ts";
 import type { StopReason, Terminated } from "../../watch.ts";
-import { failedActorOf, type LateReplyListener, PendingAsk, type RemoteAskOptions } from "./ask.ts";
+import { failedActorOf, PendingAsk, type RemoteAskOptions } from "./ask.ts";
 import { probeOf } from "../reporting/instrument.ts";
 import { cellOf, offer, submit } from "./sending.ts";
 import type { TellOrigin } from "./waiter.ts";
@@ -43,8 +43,6 @@ export interface Asker {
   readonly replied: (value: unknown) => void;
   /** Called with what `send` would reject with; returns false if the asker cannot be notified. */
   readonly failed: (error: unknown) => unknown;
-  /** Called with a reply that comes after `failed`. It is kept for as long as the actor may still reply. */
-  readonly repliedLate?: LateReplyListener | undefined;
 }
 
 /** An ask that can be cancelled. */
@@ -79,12 +77,11 @@ export function askActor(ref: ActorRef<AnyMessage>, message: AnyMessage, timeout
   if (cell !== undefined) {
     const asked = new PendingAsk(cell, message, timeoutMs);
     asked.answerTo(asker.replied, asker.failed);
-    if (asker.repliedLate !== undefined) asked.onLateReply(asker.repliedLate);
     submit(cell, message, asked, undefined, probeOf(cell)?.posted(), asker.admitted);
     return asked;
   }
   const stop = new AbortController();
-  const options: RemoteAskOptions = { timeout: timeoutMs, signal: stop.signal, "~repliedLate": asker.repliedLate };
+  const options: RemoteAskOptions = { timeout: timeoutMs, signal: stop.signal };
   ref.send(message, options).then(asker.replied, asker.failed);
   return { hasBegun: true, whenHeldOpen: (listener) => listener(), cancel: (reason) => stop.abort(reason) };
 }

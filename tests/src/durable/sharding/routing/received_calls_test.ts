@@ -13,6 +13,8 @@ import { test } from "../../../../support/pure.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
 import { range, senderAndHost } from "./sender_and_host.ts";
 
+let closedJournals = 0;
+
 class Till extends MethodActor {
   readonly sums = { total: 0 };
   readonly polls: LateReply<number>[] = [];
@@ -35,7 +37,7 @@ class Till extends MethodActor {
 
   async openJournal(_: object, ctx: ContextOf<Till>): Promise<ReadableStream<number>> {
     await ctx.sleep(200);
-    return ReadableStream.from([1, 2, 3]);
+    return new ReadableStream({ cancel: () => void closedJournals++ });
   }
 
   poll(): LateReply<number> {
@@ -314,15 +316,19 @@ test("a resend is handled if the first attempt has not reached its actor", async
   }
 });
 
-test("a plain stream in a reply is logged only if the sender of its call has gone", async () => {
-  using log = recordLog();
+test("a stream in a reply by key is cancelled when its ask's signal aborts, or its sender has gone", async () => {
+  using _log = recordLog();
   const { sim, keyed } = await connected();
-  await sim.run(ask(keyed).openJournal().then((stream) => Array.fromAsync(stream)));
-  const warned = () => log.records.filter(({ code }) => code === "late-stream").map(({ subject }) => subject);
-  assertEquals(warned(), []);
-  ask(keyed).openJournal({}, { timeout: Infinity }).catch(ignore("Only the log is observed"));
+  const stop = new AbortController();
+  await sim.run(ask(keyed).openJournal({}, { signal: stop.signal }));
+  await sim.advance(500);
+  assertEquals(closedJournals, 0);
+  stop.abort();
+  await sim.advance(500);
+  assertEquals(closedJournals, 1);
+  ask(keyed).openJournal({}, { timeout: Infinity }).catch(ignore("Only the stream is observed"));
   await sim.advance(50);
   sim.crash("sender");
   await sim.advance(500);
-  assertEquals(warned(), ["openJournal"]);
+  assertEquals(closedJournals, 2);
 });
