@@ -1,4 +1,4 @@
-// Least-busy pools whose workers are pools. A nested pool counts as idle, which these programs rely on.
+// Least-busy pools whose workers are pools. Their work must not go to a place that is too small for it.
 
 import { assertEquals } from "@std/assert";
 import { type ActorRef, ActorSystem, ask, type ContextOf, MethodActor, pool, SupervisorStrategy } from "../../mod.ts";
@@ -27,7 +27,7 @@ function startNode(sim: Simulation, host: string, length: number) {
     const own = Array.from({ length }, () => system.spawn(() => new Worker(), { strategy }));
     node.register("workers", pool(own), Working, { group: true });
     await node.join(["a:7000"]);
-    return { node, own, client: new ClusterClient(node) };
+    return { node, system, own, client: new ClusterClient(node) };
   });
 }
 
@@ -69,4 +69,44 @@ test("two groups that contain each other's pools answer all asks", async () => {
     node.register(name, client.pool(other, Working), Working, { group: true });
   }
   assertEquals(await failuresOf(sim, client.pool("east", Working, LEAST_BUSY), 4), 0);
+});
+
+test("a least-busy pool compares the workers of a nested pool with its own", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { own } = await startNode(sim, "a", 9);
+  assertEquals(await failuresOf(sim, pool([pool(own.slice(0, 1)), ...own.slice(1)], LEAST_BUSY), 32), 0);
+});
+
+test("a pool skips a nested pool whose workers have ended, with every routing", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { system, own } = await startNode(sim, "a", 2);
+  let count = 0;
+  const routings = ["round-robin", "least-busy", { key: () => `${count++}` }] as const;
+  const pools = routings.map((routing) => pool([pool(own.slice(1)), own[0]!], { routing }));
+  await sim.run(system.stop(own[1]!));
+  for (const workers of pools) assertEquals(await failuresOf(sim, workers, 4), 0);
+});
+
+test("a pool accepts a Proxy around another pool as a worker", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { own } = await startNode(sim, "a", 2);
+  // deno-lint-ignore cinema/plain-language -- users wrap addresses like this to count calls
+  const wrapped = new Proxy(pool(own), {
+    get(target, key, receiver) {
+      const value = Reflect.get(target, key, receiver);
+      return typeof value === "function" ? value.bind(target) : value;
+    },
+  });
+  assertEquals(await failuresOf(sim, pool([wrapped]), 4), 0);
+});
+
+test("an ask fails if two groups contain each other's pools, and no worker that exists", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { node, client } = await startNode(sim, "a", 1);
+  for (const [name, other] of [["east", "west"], ["west", "east"]] as const) {
+    node.register(name, client.remoteAddr("absent", Working), Working, { group: true });
+    node.register(name, client.pool(other, Working), Working, { group: true });
+  }
+  const results = await sim.run(Promise.allSettled([ask(client.pool("east", Working)).work()]));
+  assertEquals(results.map((result) => result.status === "rejected" && result.reason.name), ["NoActorError"]);
 });

@@ -1,6 +1,7 @@
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertNotStrictEquals, assertRejects, assertStrictEquals } from "@std/assert";
 import type { ActorRef } from "../../mod.ts";
 import { ClusterClient, NoActorError } from "../../cluster/mod.ts";
+import { engineOf } from "../../cluster/node/cluster_node.ts";
 import { Cluster } from "../support/cluster_nodes.ts";
 import { DeskProtocol, type Note } from "../support/desk.ts";
 
@@ -80,13 +81,31 @@ Deno.test("keyed pools on every node pick the same actor as a keyed address", as
   }
 });
 
-Deno.test("each cluster pool starts at the first actor, whatever other pools have sent", async () => {
+Deno.test("a new cluster pool for each message uses all actors, also beside a pool that is kept", async () => {
   await using cluster = new Cluster();
   const { a, round } = await group(cluster);
   const newPool = () => new ClusterClient(a).pool("desks", DeskProtocol);
-  const [scatter, gather] = [newPool(), newPool()];
-  assertEquals(await round(2, () => scatter), [[0], [1], []]);
-  assertEquals(await round(2, () => gather), [[0], [1], []]);
-  const concurrent = [newPool(), newPool()];
-  assertEquals(await round(6, (n) => concurrent[n % 2]!), [[0, 1], [2, 3], [4, 5]]);
+  assertEquals(await round(6, newPool), [[0, 3], [1, 4], [2, 5]]);
+  const kept = newPool();
+  const mixed = await round(18, (n) => n % 3 === 2 ? newPool() : kept);
+  assertEquals(mixed.map(({ length }) => length), [6, 6, 6]);
+});
+
+Deno.test("three cluster pools that take turns each use all three actors", async () => {
+  await using cluster = new Cluster();
+  const { a, round } = await group(cluster);
+  const pools = Array.from({ length: 3 }, () => new ClusterClient(a).pool("desks", DeskProtocol));
+  const notes = await round(9, (n) => pools[n % 3]!);
+  assertEquals(notes.map((own) => new Set(own.map((n) => n % 3)).size), [3, 3, 3]);
+});
+
+Deno.test("a node forgets the rotation of a group once that has no actor", async () => {
+  await using cluster = new Cluster();
+  const { a, b } = await group(cluster);
+  const { locator } = engineOf(a);
+  const shared = locator.poolGroupOf("desks");
+  a.unregisterActor("desks");
+  assertStrictEquals(locator.poolGroupOf("desks"), shared);
+  await cluster.run(b.leave());
+  assertNotStrictEquals(locator.poolGroupOf("desks"), shared);
 });

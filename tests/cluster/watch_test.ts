@@ -191,16 +191,6 @@ Deno.test("a fast node restart gives node-down even though the name is registere
   assertEquals(reasons(), ["node-down"]);
 });
 
-Deno.test("current and later watchers get node-down when their own node leaves", async () => {
-  await using cluster = new Cluster();
-  const { watcher, a, reasons } = await stage(cluster);
-  await cluster.run(a.leave());
-  assertEquals(reasons(), ["node-down"]);
-  await watcher.send({ type: "watch", ref: cluster.at(a, "desk") });
-  await cluster.clock.settle();
-  assertEquals(reasons(), ["node-down", "node-down"]);
-});
-
 Deno.test("a quickly replaced group member notifies its watchers, and its address does not reach the successor", async () => {
   await using cluster = new Cluster();
   const { watcher, a, b, notices, reasons } = await stage(cluster);

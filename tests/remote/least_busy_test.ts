@@ -119,13 +119,13 @@ test("a least-busy pool of vanished servers fails its messages immediately, and 
   assertEquals(await burst(sim, workers), ["/a", "/a", "/a", "/a"]);
 });
 
-test("a round-robin pool keeps the turn of a server that is down", async () => {
+test("a round-robin pool skips a server that is down", async () => {
   const sim = new Simulation({ seed: 1 });
   const { clients } = await startServers(sim);
   sim.crash("b");
   await sim.advance(6_000);
   const workers = pool(clients.map((client) => client.remoteAddr("worker", Working)));
-  assertEquals(await burst(sim, workers), ["/a", "/a", "ConnectionLostError", "ConnectionLostError"]);
+  assertEquals(await burst(sim, workers), ["/a", "/a", "/a", "/a"]);
 });
 
 test("a least-busy pool prefers a local worker that restarts to a server that is down", async () => {

@@ -110,12 +110,12 @@ Deno.test("pool() throws for missing addresses or an unknown routing", async () 
   }
 });
 
-Deno.test("each new local pool starts at its first living worker", async () => {
-  await using o = office();
-  for (const n of [0, 1]) await pool(o.desks).send(note(n));
-  await o.system.stop(o.desks[0]!);
-  await pool(o.desks).send(note(2));
-  assertEquals(o.notes, [[0, 1], [2], []]);
+Deno.test("a new local pool for each message uses all workers in turn", async () => {
+  for (const routing of ["round-robin", "least-busy"] as const) {
+    await using o = office();
+    for (let n = 0; n < 6; n++) await pool(o.desks, { routing }).send(note(n));
+    assertEquals(o.notes, [[0, 3], [1, 4], [2, 5]]);
+  }
 });
 
 Deno.test("rendezvous() maps a key to the name with the highest hash of both, as released nodes do", () => {

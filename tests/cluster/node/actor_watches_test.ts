@@ -127,17 +127,20 @@ Deno.test({
 });
 
 Deno.test({
-  name: "closing the local node gives node-down to current and later watches",
+  name: "after the local node has left, current and later watches get every reason except node-down",
   permissions,
   async fn() {
-    const { hosts, watches, heard, watch } = stage();
-    hosts.push(locationOf());
+    const { hosts, watches, heard, watch, remove } = stage();
+    const [bank, own] = [locationOf(), locationOf({ name: "own" })];
+    hosts.push(bank, own);
     watch("bank", "k", "early");
+    watch("own");
     watches.close();
-    assertEquals(heard, ["early node-down"]);
     watch("bank", "k", "late");
+    remove(bank, "node-down");
+    remove(own, "failed");
     await undefined;
-    assertEquals(heard, ["early node-down", "late node-down"]);
+    assertEquals(heard, ["own failed"]);
   },
 });
 

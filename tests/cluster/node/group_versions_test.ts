@@ -102,15 +102,17 @@ test("a group's pool skips a member for as long as an announcement says that it 
   assertEquals(await reached(), ["/a1", "/b1", "/b2"]);
 });
 
-test("a group's pool resolves its members again when a node turns suspect", async () => {
+test("a group's pool resolves its members again when a node turns suspect, and when it answers again", async () => {
   using _log = recordLog();
   const { sim, a, reached } = await startGroup();
   const partition = sim.partition(["a"], ["b"]);
   while (engineOf(a.node).core.member("b")!.status === "up") await sim.advance(100);
   const lookups = countLookups(a.node);
-  partition.heal();
-  assertEquals(await reached(), ["/a1", "/b1", "/b2"]);
+  assertEquals(await reached(), ["/a1"]);
   assertGreater(lookups(), 0);
+  partition.heal();
+  await sim.until(() => engineOf(a.node).core.member("b")!.status === "up");
+  assertEquals(await reached(), ["/a1", "/b1", "/b2"]);
 });
 
 test("a group's pool reaches no member after its own node has left, even if it was used meanwhile", async () => {

@@ -218,12 +218,10 @@ const ENDLESS: TargetName[] = [
   "an actor by key",
   "an address of its own client",
 ];
-const POOLS_OF_CHILDREN: TargetName[] = ["a pool of children", "a pool of pools of children"];
 /** The endings whose successor has another actor id. */
 const WITH_NEW_ID: EndingName[] = ["a restart of the parent", "a respawn"];
 
-function outlivesRegistrant(place: Place, name: TargetName): boolean {
-  if (POOLS_OF_CHILDREN.includes(name)) return place !== "group";
+function outlivesRegistrant(name: TargetName): boolean {
   return ENDLESS.includes(name) || name === "a living actor with a new list of methods";
 }
 
@@ -234,7 +232,7 @@ for (const place of ["node", "group", "server"] as const) {
         holders: 1,
         answers: 6,
         failures: [],
-        holdersAfterStop: Number(outlivesRegistrant(place, name)),
+        holdersAfterStop: Number(outlivesRegistrant(name)),
       };
       for (const way of Object.keys(ENDINGS) as EndingName[]) {
         // These cells need the remedy that the tests below run.
@@ -246,7 +244,7 @@ for (const place of ["node", "group", "server"] as const) {
 }
 
 for (const place of ["node", "group"] as const) {
-  for (const name of [...ENDLESS, ...place === "node" ? POOLS_OF_CHILDREN : []]) {
+  for (const name of ENDLESS) {
     test(`unregisterActor() in the stopped hook ends the registration of ${name} with its registrant (${place})`, async () => {
       const expected = { holders: 1, answers: 6, failures: [], holdersAfterStop: 0 };
       for (const way of ["a restart", ...WITH_NEW_ID] as const) {

@@ -67,14 +67,6 @@ async function besideDeadServer(sim: Simulation, limits: { maxAsks?: number; max
   return clients.map((client) => client.remoteAddr("worker", Working));
 }
 
-test("a least-busy pool loses no job to a dead server, where round-robin loses that server's share", async () => {
-  using _log = recordLog();
-  const sim = new Simulation({ seed: 1 });
-  const workers = await besideDeadServer(sim);
-  assertEquals(await failedJobs(sim, pool(workers), 600), 50);
-  assertEquals(await failedJobs(sim, pool(workers, LEAST_BUSY), 600), 0);
-});
-
 test("an overloaded survivor answers what it can if its client has a low maxAsks and maxWaiting", async () => {
   using _log = recordLog();
   const failuresWith = async (limits: object) => {
@@ -83,17 +75,6 @@ test("an overloaded survivor answers what it can if its client has a low maxAsks
   };
   assertGreater(await failuresWith({}), 50);
   assertLess(await failuresWith({ maxAsks: 4, maxWaiting: 4 }), 30);
-});
-
-test("a least-busy pool skips ended workers if it has them directly, and not in an inner pool", async () => {
-  const sim = new Simulation({ seed: 1 });
-  const system = await sim.start("a", (process) => new ActorSystem(process));
-  const ended = spawnWorkers(system, 2);
-  const inner = pool(ended);
-  const living = spawnWorkers(system, 2);
-  for (const worker of ended) await sim.run(system.stop(worker));
-  assertGreater(await failedJobs(sim, pool<MessagesOf<Worker>>([...living, inner], LEAST_BUSY), 300), 0);
-  assertEquals(await failedJobs(sim, pool([...living, ...ended], LEAST_BUSY), 300), 0);
 });
 
 test("a node spreads jobs over its own group by load if it registers each worker instead of a pool", async () => {

@@ -1,0 +1,138 @@
+// A leave is no death: what watchers hear when their own node, or that of the watched actor, leaves.
+
+import { assertEquals } from "@std/assert";
+import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
+import { Simulation } from "../../cluster/testing/mod.ts";
+import {
+  type ActorRef,
+  ActorSystem,
+  type AddrOf,
+  ask,
+  type ContextOf,
+  MethodActor,
+  tell,
+  type Terminated,
+} from "../../mod.ts";
+import { protocol } from "../../remote/mod.ts";
+import { test } from "../support/pure.ts";
+import { recordLog } from "../support/recorded_log.ts";
+
+class Worker extends MethodActor {
+  work({ ms }: { ms: number }, ctx: ContextOf<Worker>): Promise<void> {
+    return ctx.sleep(ms);
+  }
+  address(_: object, ctx: ContextOf<Worker>): AddrOf<Worker> {
+    return ctx.address;
+  }
+}
+const Working = protocol(Worker, ["work", "address"]);
+type WorkerRef = ActorRef<{ type: "work"; ms: number }>;
+
+/** Records the results of its jobs and its notices, in the order of its mailbox. */
+class Boss extends MethodActor {
+  readonly #heard: string[];
+
+  constructor(heard: string[]) {
+    super();
+    this.#heard = heard;
+  }
+  watch({ worker }: { worker: ActorRef<never> }, ctx: ContextOf<Boss>): void {
+    ctx.watch(worker);
+  }
+  assign({ worker, ms }: { worker: WorkerRef; ms: number }, ctx: ContextOf<Boss>): void {
+    const done = worker.send({ type: "work", ms }, { timeout: Infinity });
+    ctx.pipeToSelf(done, () => ({ type: "hear", what: "done" }), () => ({ type: "hear", what: "failed" }));
+  }
+  hear({ what }: { what: string }): void {
+    this.#heard.push(what);
+  }
+  override terminated({ reason }: Terminated): void {
+    this.#heard.push(reason);
+  }
+}
+
+/** A boss on the node `home`, and each kind of address of a worker on the node `away`. */
+async function stage() {
+  const sim = new Simulation({ seed: 1 });
+  const start = (host: string) =>
+    sim.start(host, async (process) => {
+      const node = new ClusterNode(host, process.addr, process);
+      await node.join(["home:7000"]);
+      return { node, system: new ActorSystem(process) };
+    });
+  const home = await start("home");
+  const away = await start("away");
+  away.node.expose(Worker, ["work"]);
+  away.node.register("worker", away.system.spawn(() => new Worker()), Working);
+  await sim.advance(2_000);
+  const client = new ClusterClient(home.node);
+  const name = client.remoteAddr("worker", Working);
+  const received = await sim.run(ask(name).address());
+  const heard: string[] = [];
+  const boss = tell(home.system.spawn(() => new Boss(heard)));
+  const addresses = { name, member: client.remoteAddrs("worker", Working)[0]!, received };
+  return { sim, home, away, boss, heard, addresses };
+}
+
+for (const kind of ["name", "member", "received"] as const) {
+  test(`a node's own leave gives no notice to a watch from before or after it (${kind})`, async () => {
+    const { sim, home, boss, heard, addresses } = await stage();
+    const worker = addresses[kind];
+    await boss.watch({ worker });
+    await sim.advance(100);
+    const { closed } = addresses.received;
+    await sim.run(home.node.leave());
+    await tell(home.system.spawn(() => new Boss(heard))).watch({ worker });
+    await sim.advance(60_000);
+    assertEquals({ heard, closed: (await sim.run(closed)).reason }, { heard: [], closed: "node-down" });
+  });
+
+  for (const [ms, result] of [[20_000, "done"], [60_000, "failed"]] as const) {
+    test(`the notice of a leave follows the result of an ask that has ${result} (${kind})`, async () => {
+      using _log = recordLog();
+      const { sim, away, boss, heard, addresses } = await stage();
+      const worker = addresses[kind];
+      await boss.watch({ worker });
+      await boss.assign({ worker, ms });
+      await sim.advance(100);
+      await sim.run(away.node.leave({ timeout: 30_000 }));
+      await sim.advance(1_000);
+      assertEquals(heard, [result, "node-down"]);
+    });
+  }
+
+  test(`the notice of a leave comes at once if no ask is open (${kind})`, async () => {
+    const { sim, away, boss, heard, addresses } = await stage();
+    await boss.watch({ worker: addresses[kind] });
+    await sim.advance(100);
+    const left = away.node.leave({ timeout: 30_000 });
+    await sim.advance(100);
+    assertEquals(heard, ["node-down"]);
+    await sim.run(left);
+  });
+}
+
+test("a watch of a group's member that begins during the leave of its node follows the reply too", async () => {
+  const { sim, away, boss, heard, addresses: { member: worker } } = await stage();
+  await boss.assign({ worker, ms: 4_000 });
+  await sim.advance(100);
+  const left = away.node.leave();
+  await sim.advance(1_000);
+  await boss.watch({ worker });
+  await sim.run(left);
+  await sim.advance(1_000);
+  assertEquals(heard, ["done", "stopped"]);
+});
+
+test("the notice of a leave still comes if the node dies before its last reply", async () => {
+  using _log = recordLog();
+  const { sim, away, boss, heard, addresses: { name: worker } } = await stage();
+  await boss.watch({ worker });
+  await boss.assign({ worker, ms: 500_000 });
+  await sim.advance(100);
+  away.node.leave({ timeout: 600_000 });
+  await sim.advance(1_000);
+  sim.crash("away", { isFast: false });
+  await sim.advance(30_000);
+  assertEquals(heard, ["failed", "node-down"]);
+});
