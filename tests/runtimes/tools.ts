@@ -1,7 +1,7 @@
 // The package under the tools that people use on Node.js: loaders, test runners, bundlers, and flags that threads
 // inherit. Each runs the program in `tools/`.
 
-import { assertEquals, assertMatch, assertRejects, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { edited } from "../examples/edited.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";

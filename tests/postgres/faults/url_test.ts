@@ -66,6 +66,6 @@ Deno.test("the URLs of Heroku, RDS, Neon, Supabase and Prisma open the same stor
   for (const query of [`sslrootcert=${ca}`, "sslmode=prefer", "sslmode=no-verify"]) {
     assertEquals(await outcomeWith("other.pem", query), "opens", query);
   }
-  assertMatch(await outcomeWith("missing.pem", "sslmode=require"), /^opens PGSSLROOTCERT is ignored/);
-  assertMatch(await outcomeWith("other.pem", "sslmode=require", "-NE"), /^opens PGSSLROOTCERT is ignored/);
+  assertMatch(await outcomeWith("missing.pem", "sslmode=require"), /^fails .*which PGSSLROOTCERT names/s);
+  assertMatch(await outcomeWith("other.pem", "sslmode=require", "-NE"), /^fails .*which PGSSLROOTCERT names/s);
 });

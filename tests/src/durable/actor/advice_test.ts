@@ -1,6 +1,6 @@
 // Common mistakes in a durable actor lead to their fix.
 
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { Rejection } from "../../../../mod.ts";
 import { ask, Collection, type DurableContextOf, DurableMethodActor, entity } from "../../../../src/durable/mod.ts";
 import { hostTea, logOf, script, Stock, Stocks } from "../stock.ts";
@@ -13,15 +13,15 @@ Deno.test("the errors for assigning to this.state and for calling disposed entit
   await assertRejects(() => tea.left(), Error, "await using");
 });
 
-Deno.test("a factory with a key parameter logs a warning, and the error for an async started() explains the fix", async () => {
+Deno.test("a factory with a key parameter is refused, and the error for an async started() explains the fix", async () => {
   class Eager extends Stock {
     async started(): Promise<void> {}
   }
-  const log = await logOf(async (entities) => {
-    entities.host(Stocks, (_key?: string) => new Eager({ left: 1 }) as Stock);
+  await logOf(async (entities) => {
+    assertThrows(() => entities.host(Stocks, (_key?: string) => new Stock({ left: 1 })), TypeError, "ctx.key");
+    entities.host(Stocks, () => new Eager({ left: 1 }) as Stock);
     assertMatch(await causeOf(ask(entities.at(Stocks, "tea")).left()), /in the handlers that need it/);
   });
-  assertMatch(log, /^warn factory-parameter: .*ctx\.key/);
 });
 
 Deno.test("a state change outside a handler is reported on unload, unless a later turn has stored it", async () => {

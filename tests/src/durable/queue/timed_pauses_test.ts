@@ -8,7 +8,6 @@ import { ManualClock } from "../../../../src/testing/mod.ts";
 import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
 import { needs } from "../../../support/permissions.ts";
 import { test } from "../../../support/pure.ts";
-import { recordLog } from "../../../support/recorded_log.ts";
 import { at, type Code, Jobs, live, newWorld } from "../workflow/jobs.ts";
 import { HOUR, sample } from "../workflow/stories.ts";
 
@@ -119,13 +118,10 @@ Deno.test("the recipe of the manual obeys Retry-After in seconds or as a date, f
   }
 });
 
-test("pauseQueue() logs a warning if `until` is undefined or passed outside an options object", () =>
+test("pauseQueue() throws and pauses nothing if `until` is undefined or passed outside an options object", () =>
   live(tellsHour, async (_job, _clock, entities) => {
-    const warns = async (given: unknown): Promise<boolean> => {
-      using log = recordLog();
-      assertEquals([await entities.pauseQueue(Jobs, given as never), await entities.resumeQueue(Jobs)], [true, true]);
-      return log.records.some(({ code }) => code === "endless-pause");
-    };
-    for (const given of [{ until: undefined }, new Date(HOUR), HOUR]) assertEquals(await warns(given), true);
-    for (const given of [undefined, { timeout: 1_000 }, { until: HOUR }]) assertEquals(await warns(given), false);
+    for (const given of [{ until: undefined }, new Date(HOUR), HOUR]) {
+      await assertRejects(() => entities.pauseQueue(Jobs, given as never), TypeError, "until");
+    }
+    assertEquals(await entities.resumeQueue(Jobs), false);
   }, { options }));
