@@ -73,6 +73,11 @@ const ACTORS: Row[] = [
     tests: ["tests/remote/backpressure_test.ts", "tests/src/durable/host/slow_actors_test.ts"],
   },
   {
+    says: "A pool skips a worker",
+    laws: ["messages: a pool skips a suspect node"],
+    tests: ["tests/cluster/unready_workers_test.ts"],
+  },
+  {
     says: "A restart keeps the address and the mailbox",
     laws: ["local: an accepted message is handled", "local: at most once", "local: timers end with their instance"],
   },
@@ -91,6 +96,10 @@ const ACTORS: Row[] = [
   {
     says: "The notification arrives after everything",
     laws: ["local: a notice follows the messages", "ends: a notice follows the tells"],
+  },
+  {
+    says: "A node that leaves is not taken for dead",
+    laws: ["ends: no notice of the own leave", "ends: a leave's notice follows the replies"],
   },
   {
     says: "never returns an actor that has stopped",

@@ -16,6 +16,7 @@ import { Transfer } from "./transfer.ts";
 export const ends: Checker<FleetSetup, Step> = {
   name: "ends",
   laws: { ...LAWS, ...FLEET_LAWS },
+  lawsOfFaults: ["no notice of the own leave", "a leave's notice follows the replies"],
   excuses: EXCUSES,
   faults: [...FAULTS, "restart depot"],
   seeds: {
@@ -74,7 +75,7 @@ class Scene implements Workload {
     const depot = run.system.spawn(() => new Depot(this.#orders, run), { strategy, stopOrder: "together" });
     this.#depots.set(run, depot);
     for (const endpoint of run.server ? [run.node, run.server] : [run.node]) {
-      endpoint.expose(Worker, ["work"]);
+      endpoint.expose(Worker, ["work", "ping"]);
       endpoint.expose(Boss, ["result"]);
       endpoint.register(run.host, depot, DEPOTS);
     }

@@ -13,6 +13,7 @@ import { Senders } from "./senders.ts";
 export const messages: Checker<Setup, Step> = {
   name: "messages",
   laws: { ...LAWS, ...FLEET_LAWS },
+  lawsOfFaults: ["a pool skips a suspect node"],
   excuses: EXCUSES,
   faults: [...FAULTS, "failing reads", "stop desk"],
   seeds: {

@@ -16,6 +16,8 @@ export interface Receipt {
   /** The address, or the pipe, within which the order must hold. */
   readonly lane: object;
   readonly sentAt: number;
+  /** The hosts that the sender's node has listed as suspect at that time. */
+  readonly suspects: readonly string[];
   readonly handlings: Handling[];
   /** The outcomes that the sender's side has reported, and the reasons that the actor's system has. */
   readonly deadLetters: string[];
@@ -58,7 +60,8 @@ export class Ledger {
   send(sending: Pick<Receipt, "burst" | "draft" | "sender" | "lane">): Receipt {
     const { burst, draft, sender } = sending;
     const id = this.receipts.length;
-    const receipt = { ...sending, id, sentAt: this.history.now(), handlings: [], deadLetters: [] };
+    const suspects = sender.node.members.filter(({ status }) => status === "suspect").map((member) => member.id);
+    const receipt = { ...sending, id, sentAt: this.history.now(), suspects, handlings: [], deadLetters: [] };
     this.receipts.push(receipt);
     this.history.note(`#${id}`, `${sender.name} sends by ${burst.path} to ${burst.to}: ${JSON.stringify(draft)}`);
     return receipt;

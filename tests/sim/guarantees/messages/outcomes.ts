@@ -8,7 +8,7 @@ import { ConnectionLostError } from "@cinema/cinema/remote";
 import { isFirstStart } from "../world/calm.ts";
 import { AFTERMATH_MS, type Evidence, violate } from "./laws.ts";
 import type { Receipt } from "./ledger.ts";
-import { isByClient, isByKey, keyOf } from "./plan.ts";
+import { isByClient, isByKey, keyOf, speedOf } from "./plan.ts";
 
 /** The results and the reasons of dead letters which say that the handler has never begun. */
 const UNHANDLED = ["not-delivered", "closed", "full", "timeout", "aborted", "refused", "stopped"];
@@ -25,10 +25,23 @@ export function judgeOutcomes(evidence: Evidence): void {
     history.count(`${way} ${receipt.result ?? "open"}`);
     history.count(`by ${receipt.burst.path}`);
     judgeResult(evidence, receipt);
+    if (receipt.burst.path === "group pool") judgeChoice(evidence, receipt);
     if (way === "ask" || way === "doSend") judgeTimeout(evidence, receipt);
     if (way === "ask") judgeDelay(evidence, receipt);
   }
   judgeLosses(evidence);
+}
+
+function judgeChoice(evidence: Evidence, receipt: Receipt): void {
+  const { burst, draft, sender, sentAt, suspects, handlings } = receipt;
+  // Only the quick desk of the sender's node is never stopped. A pipe chooses later than it is written to.
+  if (suspects.length === 0 || speedOf(burst) === "slow" || draft.way === "write" || sentAt >= sender.leavesAt) return;
+  evidence.history.cover("a pool skips a suspect node");
+  const isLost = receipt.error instanceof ConnectionLostError &&
+    suspects.some((id) => `${receipt.error}`.includes(`${id}:7000`));
+  if (isLost || handlings.some(({ run }) => suspects.includes(run.host))) {
+    violate(evidence, "a pool skips a suspect node", { receipt, text: `went to one of ${suspects}` });
+  }
 }
 
 function judgeResult(evidence: Evidence, receipt: Receipt): void {
