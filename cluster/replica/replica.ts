@@ -15,7 +15,7 @@ import { connectTo } from "./database_url.ts";
 import { ClusterNode } from "../node/cluster_node.ts";
 import { LEAVE_TIMEOUT_MS } from "../node/limits.ts";
 import { addressFrom, defaultAddress } from "./address.ts";
-import { Discovery, prepareForReplicas } from "./discovery.ts";
+import { Discovery } from "./discovery.ts";
 import { FORGET_MS, PORT_TIMING, PORTLESS_TIMING } from "./limits.ts";
 import { newReplicaName } from "./names.ts";
 import { ReplicaTransport } from "./transport.ts";
@@ -43,7 +43,6 @@ export async function openReplica(url: string, { options, system, parts, openEnt
   await awaitServer();
   const store = database.use(await PostgresStore.open(sql, { schema }));
   const table = replicaTableOf(store);
-  await prepareForReplicas(table, clock);
   if (listen === false) await table.packets.prepare();
 
   const tunnel = new Tunnel({ self, table: table.packets, clock, subscribe: (to) => subscribe(sql, self, to) });

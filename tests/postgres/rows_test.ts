@@ -1,9 +1,9 @@
-// Collections on PostgreSQL: exports, housekeeping, and nodes that do not know them.
+// Collections on PostgreSQL: exports and housekeeping.
 
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { LEASE_MS, PAGE_LENGTH, PAGE_ROWS } from "../../src/durable/common/limits.ts";
+import { assertEquals } from "@std/assert";
+import { PAGE_LENGTH, PAGE_ROWS } from "../../src/durable/common/limits.ts";
 import { AFTER_ALL_KEYS, encodeKey } from "../../src/durable/store/row_keys.ts";
-import { batch, state, turn, Writer } from "../src/durable/engines.ts";
+import { turn, Writer } from "../src/durable/engines.ts";
 import { assertKeepsRows } from "../src/durable/store/exports.ts";
 import { rowsTurn } from "../src/durable/store/row_rules.ts";
 import { inStore } from "./clients.ts";
@@ -31,33 +31,4 @@ Deno.test("Large rows are read in pages, and housekeeping removes all detached r
     await Promise.all([writer.engine.tidy(0), writer.engine.tidy(0), store.compact()]);
     const count = async (table: string) => (await run(`select from "${schema}".${table}`) as unknown[]).length;
     assertEquals([await count("collection"), await count("item")], [1, 2]);
-  }));
-
-Deno.test("Collection writes are refused while a node of an older release is alive, and lock it out afterwards", () =>
-  inStore(async ({ engine, run, schema }) => {
-    // These are the statements of formats 1 and 2.
-    const renewOld = () =>
-      run(`insert into "${schema}".node values ('old', now()) on conflict (name) do update set heard_at = now()`);
-    const takeOld = () => run(`update "${schema}".shard set epoch = epoch + 1, claim = '123', owner = 'old'`);
-    await engine.renewLease("tests");
-    await Writer.of(engineIn(engine));
-    await renewOld();
-    await takeOld();
-    const shard = engine.shard("k", 1);
-    const claim = (await shard.take("tests")).claim!;
-    const other = engine.shard("k", 2);
-    const otherClaim = (await other.take("tests")).claim!;
-    const write = () => shard.commit(claim, batch(claim, rowsTurn("k/a", "x", rows(1, "1"))));
-    const [refused, stored] = await Promise.all([
-      write(),
-      other.commit(otherClaim, batch(otherClaim, turn("k/b", { state: state("1") }))),
-    ]);
-    assertEquals([refused.kind, stored.kind, (await shard.load("k/a")).state], ["refused", "stored", undefined]);
-    assertStringIncludes(`${"error" in refused && refused.error}`, "the node old runs a release of Cinema without");
-    await run(`update "${schema}".node set heard_at = now() - interval '${LEASE_MS + 1} ms' where name = 'old'`);
-    assertEquals(await write(), { kind: "stored" });
-    for (const act of [renewOld, takeOld]) await assertRejects(act, Error, "Upgrade this node");
-    await engine.renewLease("old");
-    await shard.release(claim);
-    assertEquals((await shard.take("old")).claim?.position, 1);
   }));

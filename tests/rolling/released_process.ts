@@ -14,7 +14,6 @@ const HELPERS = [
   "examples/support/kill.ts",
   "tests/rolling/released_process.ts",
   "tests/support/check_out.ts",
-  "tests/support/numbered_messages.ts",
   "tests/support/patience.ts",
   "tests/support/releases.ts",
   "tests/support/to_lines.ts",
@@ -28,7 +27,7 @@ export async function releaseOf(
   program: string = PROGRAM,
 ): Promise<{ readonly folder: string } & AsyncDisposable> {
   const folder = await Deno.makeTempDir({ prefix: "cinema-" });
-  await checkOut(commit, folder, [program, ...HELPERS]);
+  await checkOut(commit, folder, [program, PROGRAM, ...HELPERS]);
   // The program may import any entry of the package, wherever that commit has it.
   const [{ exports }, config] = await Promise.all(
     ["deno.json", CONFIG].map(async (path) => JSON.parse(await Deno.readTextFile(`${folder}/${path}`))),

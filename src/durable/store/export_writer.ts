@@ -2,7 +2,7 @@
  * Writes a store as lines of JSON. `exported_lines.ts` reads them. Each line is one object:
  *
  * ```text
- * {"format":"cinema-durable","version":4,"unicode":"é€😀"}
+ * {"format":"cinema-durable","version":6,"unicode":"é€😀"}
  * {"kind":"counter","release":"1x2y","version":0,"data":{"defaults":{"total":0},"drawn":[]},"order":1}
  * {"kind":"counter","key":"visits","state":{"total":3},"seq":0,"version":0}
  * {"kind":"account","key":"ada","snapshot":{"cents":70},"seq":120,"version":0}
@@ -31,8 +31,8 @@ import type { CollectionRow } from "./rows.ts";
 import type { CodeVersionRow } from "./store.ts";
 import type { EventRow, IdempotencyRecord, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
 
-/** The latest version of exports. This release reads all earlier ones. */
-export const EXPORT_VERSION = 4;
+/** The version of exports, which is the format of the store that writes them. This release reads all earlier ones. */
+export const EXPORT_VERSION = 6;
 
 /** The SQL condition that selects the collections of actors, excluding cleared (detached) ones and indexes. */
 export const IS_ACTOR_COLLECTION = "stream is not null and name not like '~%'";
@@ -48,10 +48,9 @@ export class ExportWriter {
   #lines = 0;
   #order = 0;
 
-  /** Formats the header, with the lowest sufficient format version, so that older releases can import if possible. */
-  start(hasRows: boolean, hasInbox = false): string {
-    const version = hasInbox ? 4 : hasRows ? 3 : 2;
-    return this.#line(`"format":"cinema-durable","version":${version},"unicode":"${UNICODE_SAMPLE}"`);
+  /** Formats the header. */
+  start(): string {
+    return this.#line(`"format":"cinema-durable","version":${EXPORT_VERSION},"unicode":"${UNICODE_SAMPLE}"`);
   }
 
   /** Formats a recorded version of a kind's code. A kind's versions must be written oldest first. */

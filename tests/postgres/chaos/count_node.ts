@@ -1,6 +1,6 @@
 /**
- * A node for `count.ts`. It also runs in `b955204`, where it has only the code without `transaction` steps. It takes
- * the URLs of the store and of the ledger, its port and that of a seed, and prints a line when it is ready.
+ * A node for `count.ts`. It takes the URLs of the store and of the ledger, its port and that of a seed, and prints a
+ * line when it is ready.
  *
  * @module
  */
@@ -18,6 +18,7 @@ import {
   type WorkflowCode,
 } from "@cinema/cinema/durable";
 import { postgresJs } from "../clients.ts";
+import { driversFor } from "../databases.ts";
 
 export interface Add extends Message {
   readonly type: "add";
@@ -60,19 +61,9 @@ const UNDONE = 5;
 
 const book = (n: number, how: string) => `insert into ledger(n, how) values (${n}, '${how}')`;
 
-/** The code of `b955204`. */
-function earlierCode(url: string): WorkflowCode<number, number> {
-  const { run } = postgresJs(url, { prepare: false, max: 2 });
-  return async (n, { step }) => {
-    await step("earlier", async () => void await run(book(n, "earlier")));
-    if (n % UNDONE === 0) throw new Rejection("Out of stock");
-    return -1;
-  };
-}
-
 /** Books through each client, and once in an ordinary step for comparison. Returns the id of one of the rows. */
-async function currentCode(url: string): Promise<WorkflowCode<number, number>> {
-  const { all: { postgres: _, ...others }, sql } = (await import("../databases.ts")).driversFor(url);
+function orderCode(url: string): WorkflowCode<number, number> {
+  const { all: { postgres: _, ...others }, sql } = driversFor(url);
   const timeout = 3_000;
   return async (n, { step, transaction }) => {
     const [id] = await Promise.all([
@@ -96,15 +87,14 @@ async function currentCode(url: string): Promise<WorkflowCode<number, number>> {
 }
 
 if (import.meta.main) {
-  const [storeUrl, url, port, seed, release] = Deno.args as [string, string, string, string, string?];
-  const code = release === undefined ? await currentCode(url) : undefined;
+  const [storeUrl, url, port, seed] = Deno.args as [string, string, string, string];
+  const code = orderCode(url);
   const node = new ClusterNode(port, `127.0.0.1:${port}`, { key: "k".repeat(32) });
   await node.join([`127.0.0.1:${seed}`], { firstAfter: 1_000 });
   const store = await PostgresStore.open(postgresJs(storeUrl).client, { shards: 8 });
   const entities = await Entities.open(new ActorSystem({ onUnobservedFailure: () => {} }), { store, node });
   hostTallies(entities);
-  if (code === undefined) entities.host(Orders, earlierCode(url), { maxSteps: 8 });
-  else entities.host(Orders, code, { maxSteps: 8, version: "new", older: { 0: earlierCode(url) } });
+  entities.host(Orders, code, { maxSteps: 8 });
   console.log("ready");
   // It ends with the test.
   await Deno.stdin.readable.pipeTo(new WritableStream());

@@ -32,8 +32,6 @@ export class Host implements AsyncDisposable {
   readonly fromPeers: TcpProxy;
   /** It reaches PostgreSQL through this. */
   readonly toStore: TcpProxy;
-  /** The folder of the code that its next process runs. */
-  checkout = ".";
   readonly #options: HostOptions;
   readonly #port: number = freePort();
   readonly #asks: Map<number, (result: Result<unknown>) => void> = new Map();
@@ -78,7 +76,7 @@ export class Host implements AsyncDisposable {
     };
     this.fromPeers.listen();
     const args = [...RUN, "tests/postgres/chaos/node.ts", JSON.stringify(setup)];
-    this.#process = new Deno.Command(Deno.execPath(), { args, cwd: this.checkout, stdin: "piped", stdout: "piped" })
+    this.#process = new Deno.Command(Deno.execPath(), { args, stdin: "piped", stdout: "piped" })
       .spawn();
     const ready = Promise.withResolvers<void>();
     this.#ended = this.#read(this.#process, ready.resolve);

@@ -1,6 +1,6 @@
 /**
- * The last commit of format 1 stores many workflows, on SQLite and on PostgreSQL. This checkout is killed several times
- * while it upgrades and indexes them, and must then list them all.
+ * A release of each earlier format stores many workflows, on SQLite and on PostgreSQL. This checkout is killed several
+ * times while it upgrades and indexes them, and must then list them all and continue one.
  *
  *     deno task test:slow upgrade [workflows]
  *
@@ -17,12 +17,15 @@ import { ReleasedProcess, releaseOf } from "../../rolling/released_process.ts";
 
 const COUNT = Number(Deno.args[0] ?? 100_000);
 
+/** A commit of each earlier format. */
+const RELEASES = ["cafcb1a", "caa83e7", "2409007", "aa9f423f", "b61eaa89"];
+
 /** Ms from the call that opens the store. The first ones fall before and into the migration, the last into indexing. */
 const KILLS_MS = [20, 50, 80, 120, 160, 200, 300, 500, 2_000];
 
-async function check(name: string, folder: string, place: string): Promise<void> {
+async function check(name: string, { folder, count }: { folder: string; count: number }, place: string): Promise<void> {
   const filledFrom = Date.now();
-  assert((await new ReleasedProcess(folder, "fill", place, `${COUNT}`).status).success);
+  assert((await new ReleasedProcess(folder, "fill", place, `${count}`).status).success);
   const filledUntil = Date.now();
   for (const ms of KILLS_MS) {
     await using process = new ReleasedProcess(".", "host", place);
@@ -34,11 +37,11 @@ async function check(name: string, folder: string, place: string): Promise<void>
   await using store = await openStore(place);
   await using entities = await Entities.open(system, { store });
   entities.host(Orders, order);
-  assertEquals(await entities.count(Orders, { timeout: 600_000 }), COUNT);
+  assertEquals(await entities.count(Orders, { timeout: 600_000 }), count);
   const seconds = Math.round((performance.now() - openedAt) / 1_000);
 
   // Format 1 did not store that a workflow is held, so those have to run first.
-  const held = Math.ceil((COUNT - 1) / 1_000);
+  const held = Math.ceil((count - 1) / 1_000);
   for (let tries = 0; tries < 300 && await entities.count(Orders, { status: "held" }) < held; tries++) await delay(100);
   const keys = new Set<string>();
   let previous = filledUntil + 1_000;
@@ -48,16 +51,18 @@ async function check(name: string, folder: string, place: string): Promise<void>
     keys.add(key);
     previous = startedAt;
   }
-  assertEquals(keys.size, COUNT);
+  assertEquals(keys.size, count);
   await entities.at(Orders, "2").send({ type: "post" });
   assertEquals(await entities.at(Orders, "2").result(), 2);
-  console.log(`ok: ${name} lists ${COUNT} workflows, ${seconds} s after the last of ${KILLS_MS.length} kills`);
+  console.log(`ok: ${name} lists ${count} workflows, ${seconds} s after the last of ${KILLS_MS.length} kills`);
 }
 
-{
-  await using release = await releaseOf("cafcb1a");
-  await check("SQLite", release.folder, `${release.folder}/store.db`);
+for (const [at, commit] of RELEASES.entries()) {
+  await using release = await releaseOf(commit);
+  // Only the workflows of format 1 have to be indexed.
+  const filling = { folder: release.folder, count: at === 0 ? COUNT : Math.ceil(COUNT / 10) };
+  await check(`SQLite of ${commit}`, filling, `${release.folder}/store.db`);
   await using server = await PostgresServer.start();
-  await check("PostgreSQL", release.folder, server.url);
+  await check(`PostgreSQL of ${commit}`, filling, server.url);
 }
 Deno.exit();

@@ -1,7 +1,6 @@
 // Entities that are opened from a URL, on one host. `tests/hosts/replicas.ts` has those on several.
 
-import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { ActorSystem } from "@cinema/cinema";
+import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
 import { ClusterNode, JoinError } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore, StoreError } from "@cinema/cinema/durable";
 import { isPrivate } from "../../../cluster/replica/address.ts";
@@ -34,11 +33,6 @@ async function assertFormCluster(url: string): Promise<void> {
   }
 }
 
-async function formatAt(url: string): Promise<number> {
-  await using client = postgresJs(url);
-  return (await client.run("select max(format) from cinema.store") as [{ max: number }])[0].max;
-}
-
 Deno.test("Replicas that start together on an empty database form one cluster", async () => {
   await using database = await newDatabase();
   await assertFormCluster(`${database.url}?schema=shop`);
@@ -67,21 +61,11 @@ Deno.test("Only addresses that the Internet does not route count as private", ()
   assertEquals([...inside, ...outside, "2001:db8::1", "fe80::1", "127.0.0.1"].filter(isPrivate), inside);
 });
 
-Deno.test("Only opening by URL upgrades a store beyond format 3, and not while a process opened otherwise uses it", async () => {
+Deno.test("Replicas that start together on a store of an earlier format upgrade it, and form one cluster", async () => {
   await using database = await newDatabase();
   await using client = postgresJs(database.url);
   await client.run(FORMAT_3);
-  {
-    await using system = new ActorSystem({ onUnobservedFailure: () => {} });
-    await using store = await PostgresStore.open(client.client);
-    await using _alone = await Entities.open(system, { store });
-    const { reason, message } = await assertRejects(() => open(database.url), StoreError);
-    assertEquals([reason, await formatAt(database.url)], ["locked", 3]);
-    assertStringIncludes(message, "Stop all of those first");
-  }
-  await using entities = await open(database.url);
-  assertEquals(await entities.at(Accounts, "ada").send({ type: "deposit", cents: 0 }), 2_114);
-  assertEquals(await formatAt(database.url), 5);
+  await assertFormCluster(database.url);
 });
 
 Deno.test("A role that may not create tables is told which script to run, and its grants stay enough", async () => {
@@ -114,7 +98,7 @@ Deno.test(
     const [{ key }] = await from.run("select key from cinema.cluster_key") as [{ key: string }];
     const { id, addr } = original.node!;
     await to.run(`${PostgresStore.script()} insert into cinema.cluster_key(key) values ('${key}');
-    insert into cinema.replica values ('${id}', '${addr}'); insert into cinema.node values ('${id}', now(), 3)`);
+    insert into cinema.replica values ('${id}', '${addr}'); insert into cinema.node values ('${id}', now(), 6)`);
     await using other = await open(copy.url);
     assertEquals([membersOf(original), membersOf(other)], [[id], [other.node!.id]]);
   },

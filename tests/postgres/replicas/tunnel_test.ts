@@ -20,7 +20,8 @@ import { PostgresProxy } from "../proxy.ts";
 import { until } from "../../support/patience.ts";
 import { Replica, totals } from "./process.ts";
 
-const FORMAT_5 = await Deno.readTextFile(new URL("../fixtures/format_5.sql", import.meta.url));
+/** A store as after a restore that has left out the unlogged table. */
+const WITHOUT_PACKETS = `${PostgresStore.script()} drop table cinema.packet cascade;`;
 
 class Log {
   lines = 0;
@@ -129,15 +130,17 @@ Deno.test("Only listen: false needs the packet table, and a role that cannot cre
   await using owner = postgresJs(database.url, { max: 1 });
   const role = newSchema();
   const { href: url } = Object.assign(new URL(database.url), { username: role, password: "secret" });
-  await owner.run(`${FORMAT_5} create role "${role}" login password 'secret'; grant usage on schema cinema to "${role}";
+  await owner.run(
+    `${WITHOUT_PACKETS} create role "${role}" login password 'secret'; grant usage on schema cinema to "${role}";
     grant select, insert, update, delete on all tables in schema cinema to "${role}";
-    alter default privileges revoke execute on functions from public`);
+    alter default privileges revoke execute on functions from public`,
+  );
   try {
     await using first = await Replica.start({ url });
     assertEquals(await first.add(), totals(1));
-    const script = 'PostgresStore.script({ schema: "cinema", from: 5 })';
+    const script = 'PostgresStore.script({ schema: "cinema", from: 6 })';
     await assertRejects(() => Entities.open(url, { listen: false }), StoreError, script);
-    await owner.run(PostgresStore.script({ schema: "cinema", from: 5 }));
+    await owner.run(PostgresStore.script({ schema: "cinema", from: 6 }));
     await using second = await Replica.start({ url, listen: false });
     assertEquals(await second.add(), totals(2));
   } finally {
@@ -148,7 +151,7 @@ Deno.test("Only listen: false needs the packet table, and a role that cannot cre
 Deno.test("Replicas that start together add the packet table to a store that lacks it", async () => {
   await using database = await newDatabase();
   await using owner = postgresJs(database.url);
-  await owner.run(FORMAT_5);
+  await owner.run(WITHOUT_PACKETS);
   await using stack = new AsyncDisposableStack();
   const stores = await Promise.all([1, 2, 3, 4].map(async () => stack.use(await PostgresStore.open(owner.client))));
   await Promise.all(stores.map((store) => replicaTableOf(store).packets.prepare()));

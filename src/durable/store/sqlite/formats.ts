@@ -84,8 +84,14 @@ const FORMAT_3: readonly string[] = [
   `create trigger run_deleted after delete on run when old.tags <> '[]' begin ${DELETE_TAGS} end`,
 ];
 
-/** The statements at index `n` take a file from format `n` to the next. An empty file has format 0. */
-export const FORMATS: readonly (readonly string[])[] = [FORMAT_1, FORMAT_2, FORMAT_3];
+/** The tables stay as they are. The number keeps out earlier releases, which would misread the rows. */
+const FORMAT_6: readonly string[] = [];
+
+/**
+ * The statements at index `n` take a file from format `n` to the next. An empty file has format 0. Only PostgreSQL has
+ * had the formats 4 and 5.
+ */
+export const FORMATS: readonly (readonly string[])[] = [FORMAT_1, FORMAT_2, FORMAT_3, [], [], FORMAT_6];
 
 /** The format that this release writes. A file has its own in `user_version`. */
 export const FORMAT_VERSION: number = FORMATS.length;

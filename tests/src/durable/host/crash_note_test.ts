@@ -64,7 +64,7 @@ Deno.test("a store with a note imports an earlier release's export that has one 
   inFolder(async (folder) => {
     await using store = await openCrashed(folder);
     const lines = [
-      { format: "cinema-durable", version: 2, unicode: "é€😀" },
+      { format: "cinema-durable", version: 6, unicode: "é€😀" },
       { kind: "preview", key: "bob.pdf", state: { uploads: 1 }, seq: 0, version: 0 },
       {
         kind: "cinema.shard",

@@ -26,7 +26,7 @@ const row = (key: string, value = "1", name = "x"): string =>
 
 /** An export with one actor. */
 export const SAMPLE: readonly string[] = [
-  '{"format":"cinema-durable","version":2,"unicode":"é€😀"}',
+  '{"format":"cinema-durable","version":6,"unicode":"é€😀"}',
   STATE,
   SNAPSHOT,
   `{${ADA},"timer":"t/name","dueAt":7,"message":{"type":"t"},"version":2,"tries":3}`,
@@ -94,7 +94,7 @@ export async function assertKeepsRows(
   const importing = () => store.import(new Blob([[START_1, ...rows.toReversed(), STATE, END_1].join("\n")]).stream());
   await importing();
   assertEquals((await assertRejects(importing, StoreError)).reason, "exists");
-  assertEquals(await exported(), [SAMPLE[0]!.replace("2", "3"), STATE, ...rows]);
+  assertEquals(await exported(), [SAMPLE[0], STATE, ...rows]);
   assertEquals(await engine.collections("k/ada"), [{ name: "x", size: 3 }, { name: "y", size: 1 }]);
   const writer = await Writer.of(engine);
   await writer.write(rowsTurn("k/ada", "x", [], true));

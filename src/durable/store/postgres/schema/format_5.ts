@@ -1,8 +1,6 @@
 /**
  * The migration from format 4 to format 5, which adds the inbox. Limits are hard-coded here, because a released format
  * must not change when a constant does.
- *
- * A `Caller` accepts later formats, so those must keep `cinema.post` and the read function that it calls.
  * @module
  */
 

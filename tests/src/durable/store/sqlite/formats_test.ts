@@ -101,7 +101,7 @@ for (const { name } of fixtures) {
     }));
 }
 
-for (const from of [1, 2]) {
+for (const from of [1, 2, 3]) {
   Deno.test(`A migration from format ${from} that is killed after any statement leaves a whole file, old or new`, () =>
     inFolder(async (folder) => {
       await build(`format_${from}.sql`, `${folder}/store.db`);

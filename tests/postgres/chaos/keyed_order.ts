@@ -1,7 +1,7 @@
 /**
  * One process sends numbered messages to the keys of another, over TCP and with PostgreSQL, and breaks its connections
- * meanwhile. Then it overloads one key, and calls the others. Either end runs this checkout or an earlier release.
- * It is a part of `deno task test:slow rolling`, and runs itself in the released commit.
+ * meanwhile. Then it overloads one key, and calls the others.
+ * It is a part of `deno task test:slow processes`.
  *
  * @module
  */
@@ -12,17 +12,22 @@ import { ActorSystem, ask, type ContextOf, MethodActor, setLogger, tell } from "
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, entity, PostgresStore } from "@cinema/cinema/durable";
 import type { Connection } from "@cinema/cinema/remote";
-import { PostgresServer } from "../../.tools/postgres/server.ts";
-import { tcpTransport } from "../../remote/spi.ts";
-import { postgresJs } from "../postgres/clients.ts";
-import { addPage, hostBooks, KINDS, outOfOrder, pagesOf, recordingDials, WAYS } from "../support/numbered_messages.ts";
-import { HANG_MS } from "../support/patience.ts";
-import { LATEST_RELEASE } from "../support/releases.ts";
-import { ReleasedProcess, releaseOf } from "./released_process.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
+import { tcpTransport } from "../../../remote/spi.ts";
+import { postgresJs } from "../clients.ts";
+import {
+  addPage,
+  hostBooks,
+  KINDS,
+  outOfOrder,
+  pagesOf,
+  recordingDials,
+  WAYS,
+} from "../../support/numbered_messages.ts";
+import { HANG_MS } from "../../support/patience.ts";
+import { ReleasedProcess } from "../../rolling/released_process.ts";
 
-const PROGRAM = "tests/rolling/keyed_order.ts";
-
-/** The last release whose senders can reorder messages in a reconnection, and whose grants name no key. */
+const PROGRAM = "tests/postgres/chaos/keyed_order.ts";
 
 const PAGES = 60;
 const JOBS = 200;
@@ -98,21 +103,14 @@ async function serve([url, hostAddr]: string[]): Promise<void> {
 }
 
 async function check(): Promise<void> {
-  await using release = await releaseOf(LATEST_RELEASE, PROGRAM);
-  const placeOf = (version: string) => ({ cwd: version === "today" ? Deno.cwd() : release.folder, program: PROGRAM });
-  for (const [from, to] of [["today", "today"], ["today", LATEST_RELEASE], [LATEST_RELEASE, "today"]] as const) {
-    await using server = await PostgresServer.start();
-    await using host = new ReleasedProcess(placeOf(to), server.url);
-    await using sender = new ReleasedProcess(placeOf(from), server.url, await host.read());
-    const counts: Counts = JSON.parse(await sender.read());
-    console.log(`from ${from} to ${to}: ${JSON.stringify(counts)}`);
-    assertGreater(counts.handled, PAGES);
-    assertEquals({ doubled: counts.doubled, lost: counts.lost }, { doubled: 0, lost: 0 });
-    assertEquals(counts.reordered, 0);
-  }
-  console.log(
-    `ok: keys have kept their order through reconnections and beside a full key, also with ${LATEST_RELEASE}`,
-  );
+  await using server = await PostgresServer.start();
+  const place = { cwd: ".", program: PROGRAM };
+  await using host = new ReleasedProcess(place, server.url);
+  await using sender = new ReleasedProcess(place, server.url, await host.read());
+  const { handled, ...faults }: Counts = JSON.parse(await sender.read());
+  assertGreater(handled, PAGES);
+  assertEquals(faults, { reordered: 0, doubled: 0, lost: 0 });
+  console.log(`ok: ${handled} messages have kept their order through reconnections and beside a full key`);
 }
 
 setLogger(() => {});

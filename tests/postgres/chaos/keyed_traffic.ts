@@ -1,7 +1,7 @@
 /**
  * Two replicas on PostgreSQL are replaced one by one, while their in-memory rooms tell each other, receive stored tells
- * and save in `stopped`. It counts what is lost and doubled in a deployment, an upgrade, a rollback and a kill.
- * It is a part of `deno task test:slow rolling`, and runs itself in the released commit.
+ * and save in `stopped`. It counts what is lost and doubled in a deployment and a kill.
+ * It is a part of `deno task test:slow processes`.
  *
  * With two replicas, only one hands shards over at a time. So no cycle of tells runs through two moving nodes, which is
  * a known limit.
@@ -13,24 +13,20 @@ import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { delay } from "@std/async";
 import { ask, type ContextOf, MethodActor, setLogger, tell } from "@cinema/cinema";
 import { type DurableContextOf, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
-import { PostgresServer } from "../../.tools/postgres/server.ts";
-import { until } from "../support/patience.ts";
-import { LATEST_RELEASE } from "../support/releases.ts";
-import { toLines } from "../support/to_lines.ts";
-import { ReleasedProcess, releaseOf } from "./released_process.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
+import { until } from "../../support/patience.ts";
+import { toLines } from "../../support/to_lines.ts";
+import { ReleasedProcess } from "../../rolling/released_process.ts";
 
-const PROGRAM = "tests/rolling/keyed_traffic.ts";
+const PROGRAM = "tests/postgres/chaos/keyed_traffic.ts";
 const ROOMS = 40;
 const CALL_EVERY_MS = 20;
 
 /** Long enough for a new replica to get its share of the shards. */
 const READY_MS = 7_000;
 
-type Version = "released" | "today";
-
 interface Replica {
   readonly entities: Entities;
-  readonly version: Version;
   /** Appends a line to the shared log. It is synchronous, so that a kill loses no line. */
   readonly log: (line: string) => void;
 }
@@ -56,12 +52,11 @@ class Room extends MethodActor {
 
   hear({ id }: { id: string }): void {
     this.#unsaved++;
-    this.#replica.log(`handled ${id} ${this.#replica.version}`);
+    this.#replica.log(`handled ${id}`);
   }
 
   override async stopped(): Promise<void> {
-    const { entities, version } = this.#replica;
-    await ask(entities.at(Totals, version)).add({ count: this.#unsaved });
+    await ask(this.#replica.entities.at(Totals, "all")).add({ count: this.#unsaved });
   }
 }
 const Rooms = entity<Room>("room");
@@ -85,11 +80,11 @@ function logTo(path: string): Replica["log"] {
 }
 
 /** A replica that closes at the first line of its input. */
-async function serve([url, path, version]: string[]): Promise<void> {
+async function serve([url, path]: string[]): Promise<void> {
   const entities = await Entities.open(url!, { listen: "127.0.0.1" });
   entities.host(Orders, () => new Order({}));
   entities.host(Totals, () => new Total({ count: 0 }));
-  entities.hostInMemory(Rooms, () => new Room({ entities, version: version as Version, log: logTo(path!) }));
+  entities.hostInMemory(Rooms, () => new Room({ entities, log: logTo(path!) }));
   console.log("ready");
   await toLines(Deno.stdin.readable)[Symbol.asyncIterator]().next();
   await entities.close();
@@ -119,8 +114,8 @@ interface Counts {
 interface Outcome {
   readonly tells: Counts;
   readonly storedTells: Counts;
-  /** How many handled messages the rooms of each version have failed to save. */
-  readonly unsaved: Readonly<Record<Version, number>>;
+  /** How many handled messages the rooms have failed to save. */
+  readonly unsaved: number;
 }
 
 function countsOf(lines: readonly string[][], isCounted: (id: string) => boolean): Counts {
@@ -131,13 +126,12 @@ function countsOf(lines: readonly string[][], isCounted: (id: string) => boolean
   return { sent: sent.size, lost: sent.difference(distinct).size, doubled: handled.length - distinct.size };
 }
 
-async function rollOut(releaseFolder: string, from: Version, to: Version, end: "close" | "kill"): Promise<Outcome> {
+async function rollOut(end: "close" | "kill"): Promise<Outcome> {
   await using server = await PostgresServer.start();
   await using stack = new AsyncDisposableStack();
   const path = stack.adopt(await Deno.makeTempFile(), (path) => Deno.remove(path));
-  const start = async (version: Version) => {
-    const cwd = version === "today" ? Deno.cwd() : releaseFolder;
-    const replica = stack.use(new ReleasedProcess({ cwd, program: PROGRAM }, server.url, path, version));
+  const start = async () => {
+    const replica = stack.use(new ReleasedProcess({ cwd: ".", program: PROGRAM }, server.url, path));
     assertEquals(await replica.read(), "ready");
     return replica;
   };
@@ -145,59 +139,51 @@ async function rollOut(releaseFolder: string, from: Version, to: Version, end: "
     await replica.ask("close");
     assertEquals((await replica.status).code, 0);
   };
-  const replicas = [await start(from), await start(from)];
+  const replicas = [await start(), await start()];
   await using entities = await Entities.open(server.url, { listen: "127.0.0.1" });
   const replaceAll = async () => {
     await delay(READY_MS);
     for (const replica of replicas.splice(0)) {
       await (end === "close" ? close(replica) : replica[Symbol.asyncDispose]());
-      replicas.push(await start(to));
+      replicas.push(await start());
       await delay(READY_MS);
     }
   };
   await underLoad(entities, logTo(path), replaceAll());
 
-  // The rooms finish their posts, and then save. A last replica of today delivers the tells that are still stored.
+  // The rooms finish their posts, and then save. A last replica delivers the tells that are still stored.
   await delay(2_000);
   for (const replica of replicas) {
     await close(replica);
     await delay(1_000);
   }
-  const last = await start("today");
+  const last = await start();
   await until(async () => Number(await server.value("select count(*) from cinema.tell")) === 0);
   await close(last);
 
   entities.host(Totals, () => new Total({ count: 0 }));
   const lines = (await Deno.readTextFile(path)).split("\n").map((line) => line.split(" "));
-  const unsavedBy = async (version: Version) =>
-    lines.filter(([, , by]) => by === version).length - await ask(entities.at(Totals, version)).add({ count: 0 });
+  const saved = await ask(entities.at(Totals, "all")).add({ count: 0 });
   return {
     tells: countsOf(lines, (id) => !id.startsWith("stored")),
     storedTells: countsOf(lines, (id) => id.startsWith("stored")),
-    unsaved: { released: await unsavedBy("released"), today: await unsavedBy("today") },
+    unsaved: lines.filter(([verb]) => verb === "handled").length - saved,
   };
 }
 
 async function check(): Promise<void> {
-  await using release = await releaseOf(LATEST_RELEASE, PROGRAM);
-  const rollouts = [
-    { name: "deployment", from: "today", to: "today", end: "close" },
-    { name: `upgrade from ${LATEST_RELEASE}`, from: "released", to: "today", end: "close" },
-    { name: `rollback to ${LATEST_RELEASE}`, from: "today", to: "released", end: "close" },
-    { name: "kill", from: "today", to: "today", end: "kill" },
-  ] as const;
-  for (const { name, from, to, end } of rollouts) {
-    const { tells, storedTells, unsaved } = await rollOut(release.folder, from, to, end);
-    console.log(`${name}: ${JSON.stringify({ tells, storedTells, unsaved })}`);
+  for (const end of ["close", "kill"] as const) {
+    const { tells, storedTells, unsaved } = await rollOut(end);
+    console.log(`${end}: ${JSON.stringify({ tells, storedTells, unsaved })}`);
     assertGreater(storedTells.sent, 0);
     assertEquals(storedTells.lost, 0, "A stored tell is lost");
     assertEquals(tells.doubled, 0, "A tell is doubled");
     // A kill loses mailboxes and unsaved counts.
-    if (end === "close") assertEquals(unsaved, { released: 0, today: 0 }, "A save is lost");
+    if (end === "close") assertEquals(unsaved, 0, "A save is lost");
     if (end === "close") assertEquals(tells.lost, 0, "A tell is lost");
     assertLess(storedTells.doubled, storedTells.sent / 4, "Only the stored tells that were in flight may come again");
   }
-  console.log(`ok: in-memory actors have kept their messages as promised, also beside ${LATEST_RELEASE}`);
+  console.log("ok: in-memory actors have kept their messages as promised");
 }
 
 setLogger(() => {});
