@@ -83,6 +83,7 @@ const FORGETTING_POINTS_MAX = 100;
  * ```
  */
 export async function killEverywhere(story: Story, options?: KillOptions): Promise<number> {
+  refuseUnknown({ call: "The scenario of killEverywhere()", names: ["before", "run", "after"] }, story);
   return await killEverywhereOn(MemoryStore, story, options);
 }
 

@@ -76,6 +76,7 @@ export class ActorContext implements Context<AnyMessage> {
   }
 
   stopChild(addr: AnyAddr): void {
+    refuseMisplaced("ctx.stopChild()", arguments[1], { drain: "system.stop(address, { drain })" });
     this.#incarnation.check("stop a child");
     const child = cellOf(addr);
     if (child?.parent !== this.#cell) throw wrongAddressError("stop", addr, `it is not a child of ${this.id}`);

@@ -258,12 +258,12 @@ Deno.test("gateway() throws for invalid options", async () => {
     const [options, says] of [
       [{ origins: undefined }, "without origins"],
       ...["*", "null", `${ORIGIN}/`, "chat.example", `${ORIGIN}:443`].map((it) => [{ origins: [it] }, "as an origin"]),
-      [{ limits: { socket: 1 } }, 'the limit "socket"'],
+      [{ limits: { socket: 1 } }, '"socket": use sockets'],
       [{ limits: { calls: 0 } }, "limits.calls"],
       [{ kinds: () => ({ room: Rooms }) }, "what expose() returns"],
       [listing(Rooms, {}), "allow(user, key) is required"],
       [listing(Rooms, { allow, send: { say: true } }), '"say" must be what accept() returns'],
-      [listing(Answers, { allow, retry: true }), '"retry" is not one of its options'],
+      [listing(Answers, { allow, retry: true }), 'has no option "retry"'],
       [listing(Tallies, { allow, follow: { state: Log, events: [] } }), 'Cannot follow "tally"'],
     ] as [object, string][]
   ) assertThrows(() => gateway(site.entities, { ...valid, ...options }), Error, says);

@@ -8,7 +8,7 @@ import { ignore } from "../../../base/waiting/ignore.ts";
 import { StoreError } from "../../common/errors.ts";
 import { compactActors, type Compaction, compactionResultOf, type CompactOptions } from "../compaction.ts";
 import type { Backend, ProgressOptions, Store } from "../store.ts";
-import { refuseUnknown } from "../../../base/options/check_options.ts";
+import { refuseMisplaced, refuseUnknown } from "../../../base/options/check_options.ts";
 import { KNOWN_OPTIONS } from "../../common/known_options.ts";
 import { SqliteEngine } from "./engine.ts";
 import { RawDatabaseFile } from "./raw_file.ts";
@@ -170,6 +170,7 @@ export class SqliteStore implements Store {
    * ```
    */
   export(): ReadableStream<Uint8Array<ArrayBuffer>> {
+    refuseMisplaced("export()", arguments[0]);
     return exportStream(this.#transferContext(undefined), (ended) => this.#trackUntilDone(ended));
   }
 
