@@ -5,6 +5,7 @@ import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { Simulation } from "../../cluster/testing/mod.ts";
 import { ActorSystem, ask, MethodActor, tell } from "../../mod.ts";
 import { protocol, type Transport } from "../../remote/mod.ts";
+import { inProcess } from "../../remote/transport/transport.ts";
 import { Cluster } from "../support/cluster_nodes.ts";
 
 class Renderer extends MethodActor {
@@ -74,7 +75,7 @@ Deno.test("late probes of a busy node cost no connection under jitter, to that n
 /** Holds back everything that arrives on an outgoing connection for `ms`, as if the peer were computing. */
 function withSlowPeers(cluster: Cluster, ms: number): (transport: Transport) => Transport {
   const delay = () => new Promise<void>((resolve) => cluster.clock.schedule(ms, resolve));
-  return (transport) => ({
+  return (transport) => (inProcess({
     listen: (address, options) => transport.listen(address, options),
     async connect(address, options) {
       const inner = await transport.connect(address, options);
@@ -82,7 +83,7 @@ function withSlowPeers(cluster: Cluster, ms: number): (transport: Transport) => 
       const read = () => inner.read().finally(delay);
       return { remote: inner.remote, read, write: (bytes) => inner.write(bytes), close: () => inner.close() };
     },
-  });
+  }));
 }
 
 Deno.test("a node joins a seed that needs two seconds for each step of a handshake", async () => {

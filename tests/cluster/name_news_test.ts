@@ -6,6 +6,7 @@ import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { type SimulatedProcess, Simulation } from "../../cluster/testing/mod.ts";
 import { ActorSystem, ask, MethodActor } from "../../mod.ts";
 import { NoRouteError, protocol, type Transport } from "../../remote/mod.ts";
+import { inProcess } from "../../remote/transport/transport.ts";
 import { Entities, entity } from "../../src/durable/mod.ts";
 import { heavyTest } from "../support/long.ts";
 import { Seeded } from "../support/seeded.ts";
@@ -70,14 +71,14 @@ class Host {
       this.bytes += chunk?.length ?? 0;
       return chunk;
     };
-    return {
+    return inProcess({
       listen: transport.listen,
       async connect(address, options) {
         const inner = await transport.connect(address, options);
         const write = (chunk: Uint8Array) => inner.write(count(chunk));
         return { remote: inner.remote, read: () => inner.read().then(count), write, close: () => inner.close() };
       },
-    };
+    });
   }
 }
 

@@ -2,6 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { ClusterClient, type ClusterNode } from "../../cluster/mod.ts";
 import { Actor, type ActorRef, type Context, type Message, type Terminated } from "../../mod.ts";
 import { json, protocol, type Transport } from "../../remote/mod.ts";
+import { inProcess } from "../../remote/transport/transport.ts";
 import { SeededRandom } from "../../src/testing/seeded_random.ts";
 import { Cluster, isUp } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";
@@ -24,7 +25,7 @@ type Order = Message & { type: "order"; act: (ctx: Context<never>) => void };
 
 /** A transport on which some connections are slow, so that messages overtake gossip and fetches, or the reverse. */
 function uneven(transport: Transport, cluster: Cluster, pick: <T>(...choices: T[]) => T): Transport {
-  return {
+  return inProcess({
     listen: (at, options) => transport.listen(at, options),
     async connect(address, options) {
       const connection = await transport.connect(address, options);
@@ -37,7 +38,7 @@ function uneven(transport: Transport, cluster: Cluster, pick: <T>(...choices: T[
       };
       return connection;
     },
-  };
+  });
 }
 
 /** Passes a name from actor to actor. Whatever the watcher's node knows of that, it knows from replies. */

@@ -5,6 +5,7 @@ await import("../examples/one_line_test.ts");
 await import("../examples/service_test.ts");
 await import("../package/package_json_test.ts");
 await import("../security/comparison_test.ts");
+await import("../security/custom_transport_test.ts");
 await import("../security/replay_test.ts");
 await import("../soak/ledger_test.ts");
 await import("../support/consistency/checker_test.ts");

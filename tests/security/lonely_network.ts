@@ -1,4 +1,5 @@
 import { type Connection, MemoryNetwork, type Transport } from "../../remote/mod.ts";
+import { inProcess } from "../../remote/transport/transport.ts";
 
 /** A network on which nobody but the node at "one" answers: an attempt to reach anybody else hangs. */
 export class LonelyNetwork implements Transport {
@@ -9,6 +10,10 @@ export class LonelyNetwork implements Transport {
   /** How many have hung at a time. */
   most = 0;
   readonly #home: string = "one";
+
+  constructor() {
+    inProcess(this);
+  }
 
   /** Connects with the node, and with nobody else. */
   async connect(

@@ -6,6 +6,7 @@ import {
   type Transport,
   type TransportConnectOptions,
 } from "../../remote/mod.ts";
+import { inProcess } from "../../remote/transport/transport.ts";
 import type { ManualClock } from "../../src/testing/manual_clock.ts";
 import { SeededRandom } from "../../src/testing/seeded_random.ts";
 
@@ -107,14 +108,14 @@ export class Hosts {
   of(host: string): Transport {
     const process = new Process(host);
     this.#processes.set(host, process);
-    return {
+    return inProcess({
       connect: (address, options) => this.#connect(process, address, options),
       listen: async (address) => {
         const listener = await this.#network.listen(address);
         process.listeners.add(listener);
         return listener;
       },
-    };
+    });
   }
 
   /** How many connections are open from one host to another. */

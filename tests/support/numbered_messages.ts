@@ -7,6 +7,7 @@
 import { ask, MessageError, MethodActor, tell } from "@cinema/cinema";
 import { DurableMethodActor, type Entities, entity } from "@cinema/cinema/durable";
 import type { Connection, Transport } from "@cinema/cinema/remote";
+import { inProcess } from "../../remote/transport/transport.ts";
 
 /** A numbered message. Its text sets its size. */
 export interface Page {
@@ -79,14 +80,14 @@ export function outOfOrder(numbers: readonly number[]): number[] {
 
 /** Wraps a transport, and appends each connection that it dials to `dialled`. */
 export function recordingDials(transport: Transport, dialled: Connection[]): Transport {
-  return {
+  return inProcess({
     listen: (address, options) => transport.listen(address, options),
     async connect(address, options) {
       const connection = await transport.connect(address, options);
       dialled.push(connection);
       return connection;
     },
-  };
+  });
 }
 
 function kindOf({ kind }: BookId): typeof Notebooks {

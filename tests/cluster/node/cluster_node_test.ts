@@ -2,6 +2,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows
 import { ClusterNode, JoinError } from "../../../cluster/mod.ts";
 import { CinemaError } from "../../../mod.ts";
 import { BindError, ConnectionLostError, LocalNode, MessageRouter, type Transport } from "../../../remote/mod.ts";
+import { inProcess } from "../../../remote/transport/transport.ts";
 import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { Cluster, membersOf } from "../../support/cluster_nodes.ts";
 import { DeskProtocol } from "../../support/desk.ts";
@@ -82,11 +83,11 @@ Deno.test("join() reports a seed that leads back to the node, and retries until 
 function aliased(cluster: Cluster, host: string, outside: string) {
   const transport = cluster.hosts.of(host);
   const names = new Map([[`${host}-alias`, host], [outside, host]]);
-  return {
+  return inProcess({
     ...transport,
     connect: ({ hostname, port }, options) =>
       transport.connect({ hostname: names.get(hostname) ?? hostname, port: port === 1 ? 7000 : port }, options),
-  } as typeof transport;
+  });
 }
 
 Deno.test("join() reports and retries unreachable seeds, and succeeds when one appears", async () => {
@@ -480,10 +481,10 @@ Deno.test("join() succeeds if lookup returns one address, whether that or the na
 
 Deno.test("one address from lookup beside its name neither delays join() nor changes the reported error", async () => {
   await using cluster = new Cluster();
-  const through = (transport: Transport): Transport => ({
+  const through = (transport: Transport): Transport => (inProcess({
     listen: (address) => transport.listen(address),
     connect: ({ port }, options) => transport.connect({ hostname: "10.0.0.1", port }, options),
-  });
+  }));
   const options = { through, lookup: () => Promise.resolve(["10.0.0.1"]) };
   await cluster.run(cluster.node("early", options).join(["shop:7000"], { firstAfter: 100 }));
   const reports = cluster.eventsOf("early", "unreachable").map(({ addr, error }) => [addr, (error as Error).name]);

@@ -2,6 +2,7 @@ import { assertEquals, assertLess } from "@std/assert";
 import { Cluster } from "../../support/cluster_nodes.ts";
 import { DeskProtocol } from "../../support/desk.ts";
 import type { Transport } from "../../../remote/mod.ts";
+import { inProcess } from "../../../remote/transport/transport.ts";
 
 const LARGE = "x".repeat(100_000);
 
@@ -9,7 +10,7 @@ const LARGE = "x".repeat(100_000);
  * A transport whose connections hold up what is written, as `hold` says for each write; all that follows waits, too.
  */
 function holding(transport: Transport, hold: (bytes: number) => Promise<void> | undefined): Transport {
-  return {
+  return inProcess({
     listen: (address, options) => transport.listen(address, options),
     connect: async (address, options) => {
       const connection = await transport.connect(address, options);
@@ -27,7 +28,7 @@ function holding(transport: Transport, hold: (bytes: number) => Promise<void> | 
         },
       };
     },
-  };
+  });
 }
 
 Deno.test("a large message that is stuck on the way holds up no message to another actor", async () => {

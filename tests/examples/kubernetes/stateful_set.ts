@@ -6,6 +6,7 @@ import { Entities } from "@cinema/cinema/durable";
 import type { Transport } from "@cinema/cinema/remote";
 import { SeededRandom, type SimulatedProcess, Simulation } from "@cinema/cinema/testing";
 import { keepQuorum, QUORUM_TUNING, startVoter } from "../../../examples/sharding/quorum.ts";
+import { inProcess } from "../../../remote/transport/transport.ts";
 
 const DNS_CACHE_MS = 30_000;
 const PRE_STOP_MS = 5_000;
@@ -125,7 +126,7 @@ export class StatefulSet {
   }
 
   #transportOf({ transport, clock }: SimulatedProcess): Transport {
-    return {
+    return inProcess({
       listen: (address, options) => transport.listen(address, options),
       connect: async ({ hostname, port }, options) => {
         const ip = this.#resolve(hostname);
@@ -133,7 +134,7 @@ export class StatefulSet {
         await new Promise<void>((resolve) => clock.schedule(1, resolve));
         throw Object.assign(new Error(`Cannot resolve ${hostname}`), { code: "ENOTFOUND" });
       },
-    };
+    });
   }
 
   /** Does what the program of the page "Deploy a cluster" does. */

@@ -1,5 +1,6 @@
 import type { SimulatedProcess } from "../../../cluster/testing/mod.ts";
 import type { Connection, Transport } from "../../../remote/mod.ts";
+import { inProcess } from "../../../remote/transport/transport.ts";
 
 /** A firewall that refuses connections, so that the port of a running node looks like that of a dead process. */
 export class Firewall {
@@ -8,7 +9,7 @@ export class Firewall {
 
   /** Returns the transport of a process behind this firewall. */
   transportOf({ host, clock, transport }: SimulatedProcess): Transport {
-    return {
+    return inProcess({
       listen: (address, options) => transport.listen(address, options),
       connect: async (address, options) => {
         if (this.#separates(host, address.hostname)) {
@@ -19,7 +20,7 @@ export class Firewall {
         this.#open.push({ from: host, to: address.hostname, connection });
         return connection;
       },
-    };
+    });
   }
 
   /** Ends the connections between these hosts and all others, and refuses new ones. */

@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { Dialler } from "../../../remote/client/dialler.ts";
 import { MemoryNetwork, RemoteServer, type Transport } from "../../../remote/mod.ts";
+import { inProcess } from "../../../remote/transport/transport.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import "../../support/dirty_buffers.ts";
 
@@ -10,14 +11,14 @@ Deno.test("dial() outlasts connectTimeout over the steps of a handshake only wit
   await using _ = await RemoteServer.bind({ ...server, transport: network, clock: new ManualClock() });
   const clock = new ManualClock();
   // Only a read moves the time, so the real duration of Web Crypto does not matter.
-  const transport: Transport = {
+  const transport: Transport = inProcess({
     listen: (address) => network.listen(address),
     async connect(address) {
       const inner = await network.connect(address);
       const read = () => inner.read().finally(() => clock.advance(2_000));
       return { remote: inner.remote, read, write: (bytes) => inner.write(bytes), close: () => inner.close() };
     },
-  };
+  });
   for (const [isTimeoutPerStep, expected] of [[true, "connected"], [false, "ConnectError"]] as const) {
     const options = { ...server, transport, clock, connectTimeout: 3_000, isTimeoutPerStep };
     const dialled = (await Dialler.create(options)).dial();

@@ -6,6 +6,7 @@
 import type { Clock } from "@cinema/cinema";
 import type { Address, Connection, Transport } from "@cinema/cinema/remote";
 import { ignore } from "../../../../src/base/waiting/ignore.ts";
+import { inProcess } from "../../../../remote/transport/transport.ts";
 
 /** One end of a connection, behind a proxy that can hold its bytes back, or reset it. */
 export class Tap implements Connection {
@@ -84,7 +85,7 @@ export class Tap implements Connection {
 
 /** Puts a tap on each connection of a transport, and keeps those that the process has not closed in `open`. */
 export function tapped(transport: Transport, clock: Clock, open: Set<Tap>): Transport {
-  return {
+  return inProcess({
     connect: async (address, options) => new Tap(await transport.connect(address, options), clock, open),
     listen: async (address, options) => {
       const listener = await transport.listen(address, options);
@@ -97,5 +98,5 @@ export function tapped(transport: Transport, clock: Clock, open: Set<Tap>): Tran
         },
       };
     },
-  };
+  });
 }
