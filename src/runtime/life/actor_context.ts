@@ -12,6 +12,7 @@ import type { ActorSystem } from "../../system.ts";
 import type { SpawnOptions } from "../../options.ts";
 import type { TimerHandle } from "../../timers.ts";
 import type { Cell } from "./cell.ts";
+import { unixMs } from "../../base/clock.ts";
 import { checkDelay, checkNumber } from "../../base/options/check_number.ts";
 import type { Incarnation } from "./incarnation.ts";
 import { pipe } from "../running/pipe.ts";
@@ -56,6 +57,11 @@ export class ActorContext implements Context<AnyMessage> {
 
   get children(): readonly AnyAddr[] {
     return this.#cell.children.map((child) => child.addr);
+  }
+
+  get now(): number {
+    const { clock } = this.#cell.runtime;
+    return clock.tickMs === 0 ? Math.floor(clock.now()) : unixMs();
   }
 
   get restarts(): number {

@@ -1,5 +1,12 @@
 import { assert, assertEquals, assertStrictEquals, assertThrows } from "@std/assert";
-import { type Addr, type Context, ContextClosedError, NameTakenError, SupervisorStrategy } from "../../../../mod.ts";
+import {
+  ActorSystem,
+  type Addr,
+  type Context,
+  ContextClosedError,
+  NameTakenError,
+  SupervisorStrategy,
+} from "../../../../mod.ts";
 import { act, boom, type Do, hang, parentOf, Scripted, Stage } from "../../../support/scripted.ts";
 
 const strategy = SupervisorStrategy.restart(3, 1_000);
@@ -8,6 +15,16 @@ const strategy = SupervisorStrategy.restart(3, 1_000);
 function inside<T>(addr: Addr<Do>, run: (ctx: Context<Do>) => T): Promise<T> {
   return addr.send(act(run)) as Promise<T>;
 }
+
+Deno.test("ctx.now is the time of a virtual clock, and otherwise Unix time, in whole milliseconds", async () => {
+  await using stage = new Stage();
+  await stage.clock.advance(1_500.5);
+  assertEquals(await inside(await stage.spawn("a"), (ctx) => ctx.now), 1_500);
+  await using system = new ActorSystem();
+  const before = Date.now();
+  const now = await inside(system.spawn(() => new Scripted()), (ctx) => ctx.now);
+  assert(before <= now && now <= Date.now());
+});
 
 Deno.test("ctx exposes the actor's address, id and system", async () => {
   await using stage = new Stage();
