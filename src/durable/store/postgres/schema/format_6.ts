@@ -48,6 +48,9 @@ create trigger old_lease before insert on cinema.node
 /** With a new key, a replica that was only frozen or cut off cannot join its successors and send them requests. */
 const FORGET_REPLICAS = "delete from cinema.node; delete from cinema.replica; delete from cinema.cluster_key;";
 
+/** Fences a commit that was already running when the migration locked the tables. */
+const END_CLAIMS = "update cinema.shard set claim = '';";
+
 /** Edits the functions of the inbox in place, which keeps their owners and grants, and keeps the script short. */
 const REQUIRE_VERB_PREFIX = `do $inbox$
 declare
@@ -69,5 +72,6 @@ export const FORMAT_6: string = [
   RENAME_FUNCTIONS,
   REFUSE_LEASES,
   FORGET_REPLICAS,
+  END_CLAIMS,
   REQUIRE_VERB_PREFIX,
 ].join("\n\n") + "\n";
