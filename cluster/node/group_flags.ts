@@ -1,6 +1,6 @@
 /**
- * Flags the actors of groups that are stopping or wait for a restart, so that senders choose others. Such an actor keeps
- * its own entry, because watchers take the removal for its end. A flag is a second, hidden entry of the directory.
+ * Flags the actors of groups that are stopping or wait for a restart, so that senders choose others. Such an actor
+ * keeps its own entry, because watchers take the removal for its end. A flag is a hidden entry of the directory.
  * @module
  */
 

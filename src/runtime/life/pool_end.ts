@@ -50,8 +50,8 @@ export function followPool(ref: ActorRef<never>, { stopping, ended }: PoolListen
 }
 
 /**
- * Reports whether a local actor, or every living worker of a local pool, is in a long backoff: immediately, and whenever
- * that may have changed. Returns a function that unsubscribes.
+ * Reports whether a local actor, or every living worker of a local pool, is in a long backoff: immediately, and
+ * whenever that may have changed. Returns a function that unsubscribes.
  */
 export function followBackoff(ref: ActorRef<never>, report: (isInBackoff: boolean) => void): () => void {
   const cell = cellOf(ref);

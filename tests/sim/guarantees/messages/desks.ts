@@ -127,8 +127,10 @@ export class Desks implements Workload {
   change(run: Run, change: DeskChange, living: readonly Run[]): void {
     if (run.state !== "up") return;
     this.#ledger.history.note("", JSON.stringify(change));
-    if (change.kind === "stop desk") this.#ledger.history.count("fault stop desk");
-    if (change.kind === "stop desk") return void run.system.stop(this.#desks.get(`${run.name} slow`)!, change);
+    if (change.kind === "stop desk") {
+      this.#ledger.history.count("fault stop desk");
+      return void run.system.stop(this.#desks.get(`${run.name} slow`)!, { drain: change.drain });
+    }
     for (const other of living) other.process.clock.schedule(0, () => other.node.unregisterActor("moving"));
     run.process.clock.schedule(1, () => {
       if (run.state === "up") run.node.register("moving", this.#desks.get(`${run.name} quick`)!, DESK_PROTOCOL);

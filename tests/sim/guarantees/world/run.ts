@@ -8,6 +8,7 @@ import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, type Store } from "@cinema/cinema/durable";
 import { RemoteClient, RemoteServer } from "@cinema/cinema/remote";
 import type { SimulatedProcess } from "@cinema/cinema/testing";
+import { NODE_OPTIONS } from "../../../../cluster/node/known_options.ts";
 import { Dice } from "../runner/dice.ts";
 import type { History } from "../runner/history.ts";
 import { type CountingClock, countingClock } from "./counting_clock.ts";
@@ -83,9 +84,12 @@ export class Run {
     this.storeLink = new StoreLink(process, this.dice);
     const clock = countingClock(skewed(process.clock, this.dice, around.setup));
     const transport = tapped(process.transport, process.clock, this.taps);
-    this.options = { ...around.setup.limits, ...process, clock, transport };
-    this.system = new ActorSystem({ ...this.options, onUnobservedFailure: (failure) => this.reported(failure) });
-    this.node = new ClusterNode(process.host, process.addr, this.options);
+    const { limits = {} } = around.setup;
+    const own = { ...process, clock, transport };
+    this.options = { ...limits, ...own };
+    const onUnobservedFailure = (failure: UnobservedFailure) => this.reported(failure);
+    this.system = new ActorSystem({ ...only(limits, ["askTimeout"]), ...own, onUnobservedFailure });
+    this.node = new ClusterNode(process.host, process.addr, { ...only(limits, NODE_OPTIONS.names), ...own });
     this.cluster = new ClusterClient(this.node);
   }
 
@@ -162,6 +166,11 @@ export class Run {
     }
     return undefined;
   }
+}
+
+/** The limits that a constructor takes, which refuses all others. */
+function only(limits: object, names: readonly string[]): object {
+  return Object.fromEntries(Object.entries(limits).filter(([name]) => names.includes(name)));
 }
 
 function skewed(clock: Clock, dice: Dice, { clocks = "equal", entities }: FleetSetup): Clock {
