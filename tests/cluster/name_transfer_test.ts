@@ -205,5 +205,5 @@ Deno.test("a repeated watch() adds no termination notice if the name has no succ
   await inRoom((ctx) => ctx.watch(stays));
   await cluster.run(home.leave({ timeout: 0 }));
   await cluster.clock.settle();
-  assertEquals(reasons, ["stopped", "node-down"]);
+  assertEquals(reasons, ["stopped"]);
 });

@@ -20,7 +20,7 @@ export const ends: Checker<FleetSetup, Step> = {
   excuses: EXCUSES,
   faults: [...FAULTS, "restart depot"],
   seeds: {
-    gate: [1, 4, 23, 27, 30, 41, 48, 51, 52, 73, 79, 82, 96],
+    gate: [1, 4, 9, 23, 27, 30, 41, 48, 51, 52, 73, 79, 82, 96],
     faultless: [1],
     slow: 300,
   },
