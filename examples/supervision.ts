@@ -16,6 +16,7 @@
  *     worker: started
  *     worker did job 1
  *     worker failed: Cannot do this job
+ *     log: actor-ended /office/worker
  *     office: /office/worker crashed too often
  *     ledger failed: Cannot read the ledger
  *     office: opened
@@ -26,7 +27,7 @@
  */
 
 import { ActorFailedError, ActorSystem, type AddrOf, ask, type ContextOf, MethodActor } from "@cinema/cinema";
-import { SupervisorStrategy, type Terminated } from "@cinema/cinema";
+import { setLogger, SupervisorStrategy, type Terminated } from "@cinema/cinema";
 
 /** A crash discards its state, but keeps its address and its mailbox. */
 class Worker extends MethodActor {
@@ -87,6 +88,8 @@ function explain(who: string): (error: unknown) => void {
 async function give(worker: AddrOf<Worker>, isHard: boolean): Promise<void> {
   await ask(worker).work({ isHard }).then((job) => console.log(`worker did job ${job}`), explain("worker"));
 }
+
+setLogger(({ code, subject }) => console.log(`log: ${code} ${subject}`));
 
 await using system = new ActorSystem();
 const office = system.spawn(() => new Office(), { name: "office", strategy: SupervisorStrategy.restart(3, 10_000) });

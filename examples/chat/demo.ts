@@ -54,8 +54,11 @@
  * @module
  */
 
+import { setLogger } from "@cinema/cinema";
 import { Client } from "./client.ts";
 import { Chat } from "./server.ts";
+
+setLogger(() => {}); // the crash is part of the script
 
 const chat = new Chat({ hostname: "127.0.0.1", port: 0 });
 const events = chat.events.getReader();

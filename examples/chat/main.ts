@@ -11,7 +11,7 @@
  * @module
  */
 
-import type { SystemEvent } from "@cinema/cinema";
+import { setLogger, type SystemEvent } from "@cinema/cinema";
 import { oneLine } from "../support/one_line.ts";
 import { listenForStop } from "../support/stopping.ts";
 import { type Command, readCommandLine, USAGE } from "./command_line.ts";
@@ -32,7 +32,8 @@ async function serve(where: Command & { kind: "listen" }): Promise<void> {
   }).catch(reportError);
   const { hostname, port } = chat.address;
   console.log(`Listening on ${hostname}:${port}. Join with: nc ${hostname} ${port}`);
-  await logFailures(chat.events);
+  setLogger(({ message }) => console.error(oneLine(message)));
+  await logRestarts(chat.events);
   const { error } = await chat.closed;
   if (error !== undefined) giveUp(`The chat has failed: ${error}`, 1);
 }
@@ -50,9 +51,8 @@ function listen({ hostname, port }: Command & { kind: "listen" }): Chat | undefi
 }
 
 /** Reads the events until the chat has ended. */
-async function logFailures(events: ReadableStream<SystemEvent>): Promise<void> {
+async function logRestarts(events: ReadableStream<SystemEvent>): Promise<void> {
   for await (const event of events) {
-    if (event.kind === "failed") console.error(oneLine(`${event.addr.id} failed: ${event.error}`));
     if (event.kind === "restarted") console.error(`${event.addr.id} was restarted`);
   }
 }
