@@ -17,7 +17,7 @@ import { decode } from "../value/storable.ts";
 import { describeWithCauses, HeldError } from "../workflow/api/errors.ts";
 import { replayHistory } from "../workflow/code/replay_history.ts";
 import { removedUndoError } from "../workflow/code/undo_step.ts";
-import { hasCodeEnded, type HistoryView, isUnderWay, phaseOf } from "../workflow/history/lifecycle.ts";
+import { hasCodeEnded, type HistoryView, isUnderWay, outcomeOf, phaseOf } from "../workflow/history/lifecycle.ts";
 import { summaryOf } from "../workflow/history/summary.ts";
 import { taskKey } from "../workflow/history/attempt_record.ts";
 import type { Versions } from "../workflow/history/versions.ts";
@@ -127,7 +127,7 @@ async function holdErrorOf(key: string, history: HistoryView, versions: Versions
   if (stored.hasCodeEnded) return undefined;
   for (const entry of entries.slice(heard)) if (!("asked" in entry)) await replay.deliver(entry);
   for (const { outcome } of arrivals) await replay.deliver({ settled: outcome });
-  await replay.conclude(false);
+  await replay.conclude(outcomeOf(history) === undefined);
   // In a workflow that is being cancelled, a failure counts only if the replay has reached the cancellation.
   if (phaseOf(history) === "cancelling") return replay.hasSeenCancel ? replay.failure : undefined;
   return replay.failure ?? illegalCallError;

@@ -59,6 +59,8 @@ function foreignLoserWarning(race: string): Warning {
  * is created by the first of those calls.
  */
 export class Branches implements GroupHost {
+  /** Whether a loser of a `race` has waited for an async function outside it, which keeps running. */
+  hasForeignLoser = false;
   readonly #host: BranchesHost;
   /** The unfinished `race` and `map` calls, outermost first. */
   readonly #groups: Set<BranchGroup> = new Set();
@@ -68,6 +70,8 @@ export class Branches implements GroupHost {
   #endedShields: Branch[] = [];
   /** The number of running `shield` calls. */
   #shieldCount = 0;
+  /** How many of those have begun after a cancel or a return. */
+  #lateShieldCount = 0;
   /** The number of running branches of `race` and `map`. */
   #branchCount = 0;
   /** The steps already undone. Nested losing branches list the same step, which must be undone only once. */
@@ -93,6 +97,16 @@ export class Branches implements GroupHost {
     return this.#shieldCount > 0;
   }
 
+  /** Whether a shield is running that has begun after a cancel or a return. */
+  get isCleaningUp(): boolean {
+    return this.#lateShieldCount > 0;
+  }
+
+  /** The unfinished `race` and `map` calls in code that was cancelled or has returned. */
+  get lateGroups(): BranchGroup[] {
+    return [...this.#groups].filter(({ parent }) => this.#host.isLate(parent));
+  }
+
   /** Runs the functions of a `race` or a `map`. */
   group(call: GroupCall, name: string): Promise<unknown> {
     const group = new BranchGroup(this, call, name, this.current);
@@ -104,7 +118,9 @@ export class Branches implements GroupHost {
   /** Runs a function that is protected from outside cancellation. */
   shield(run: () => unknown): Promise<unknown> {
     const branch = new Branch(this, this.current);
+    const isLate = this.#host.isLate(branch.parent);
     this.#shieldCount++;
+    if (isLate) this.#lateShieldCount++;
     return branch.run(async () => {
       try {
         return await run();
@@ -113,6 +129,7 @@ export class Branches implements GroupHost {
         throw error;
       } finally {
         this.#shieldCount--;
+        if (isLate) this.#lateShieldCount--;
         branch.end();
         if (this.#host.isLate(branch)) this.#endedShields.push(branch);
       }
@@ -152,6 +169,7 @@ export class Branches implements GroupHost {
     this.#changedGroups.clear();
     for (const { kind, name, parent, wastedMessages, hasForeignLoser } of finished) {
       if (kind !== "race" || this.#host.isLate(parent)) continue;
+      this.hasForeignLoser ||= hasForeignLoser;
       if (hasForeignLoser) this.#host.warn(foreignLoserWarning(name));
       for (const type of wastedMessages) this.#host.warn(wastedMessageWarning(type, name));
     }
