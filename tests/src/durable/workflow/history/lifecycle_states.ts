@@ -198,7 +198,7 @@ export class Scene {
     await this.clock.advance(TIMEOUT_MS / 2);
   }
 
-  async #code({ step, receive, call }: WorkflowContext<string, Go>): Promise<string> {
+  async #code({ step, receive, call, shield }: WorkflowContext<string, Go>): Promise<string> {
     const { then } = this.#state;
     await step("book", () => this.#work("book"), { undo: () => this.#work("unbook") });
     await step("pay", () => this.#work("pay"), { undo: () => this.#work("refund"), backoff: () => 5 * MOMENT_MS });
@@ -208,9 +208,9 @@ export class Scene {
       if (then === undefined) await receive("go");
       else if (then === "calls a child") await call(Children, "child", null);
       else if (then === "returns") await mail();
-      else await Promise.race([then === "leaves a step" ? mail() : call(Children, "child", null), Promise.resolve()]);
+      else shield<unknown>(() => then === "leaves a step" ? mail() : call(Children, "child", null));
     } catch (error) {
-      await step("tidy", () => this.#work("tidy"), { backoff: () => 5 * MOMENT_MS });
+      await shield(() => step("tidy", () => this.#work("tidy"), { backoff: () => 5 * MOMENT_MS }));
       throw error;
     }
     return "result";

@@ -168,17 +168,17 @@ const TABLE: Record<string, string> = {
     no change (true): skipping start, waiting start, replacing start`,
   "running, in a step": `
     nothing            |       | running         | done                 | pay
-    cancel             | true  | undoing         | by cancel            | unbook pay refund
-    parent's cancel    |       | undoing         | by parent's cancel   | unbook pay refund
+    cancel             | true  | undoing         | by cancel            | pay refund unbook
+    parent's cancel    |       | undoing         | by parent's cancel   | pay refund unbook
     parent's timeout   |       | undoing         | by timeout           | unbook pay refund
     parent's terminate |       | terminated      | by parent's end      | pay
     timeout            |       | undoing         | by timeout           | unbook pay refund
-    replace            |       | undoing         | by replace           | unbook pay refund
+    replace            |       | undoing         | by replace           | pay refund unbook
     terminate          | true  | terminated      | by terminate         | pay
     pause              | true  | running, paused | done                 | pay
     retry              | true  | running         | done                 | pay pay
     waiting start      | true  | running         | done                 | pay next
-    replacing start    | true  | undoing         | done                 | unbook pay refund next
+    replacing start    | true  | undoing         | done                 | pay refund unbook next
     no change (false): start, resume, rerun, skipping start
     no change: message
     no change (true): skip
@@ -202,8 +202,8 @@ const TABLE: Record<string, string> = {
     no change (refused): fork, delete`,
   "running, retrying a step without an undo": `
     nothing            |       | running         | done                 | mail
-    cancel             | true  | undoing         | by cancel            | tidy refund unbook mail
-    parent's cancel    |       | undoing         | by parent's cancel   | tidy refund unbook mail
+    cancel             | true  | undone          | by cancel            | tidy refund unbook
+    parent's cancel    |       | undone          | by parent's cancel   | tidy refund unbook
     parent's timeout   |       | undone          | by timeout           | tidy refund unbook
     parent's terminate |       | terminated      | by parent's end      |
     timeout            |       | undone          | by timeout           | tidy refund unbook
@@ -315,65 +315,55 @@ const TABLE: Record<string, string> = {
     no change (refused): fork, delete`,
   "returned, retrying a step": `
     nothing            |       | running         | done                 | mail
-    parent's cancel    |       | done            | done                 |
-    parent's timeout   |       | done            | done                 |
-    parent's terminate |       | terminated      | by parent's end      |
-    timeout            |       | done            | done                 |
-    replace            |       | done            | done                 |
-    terminate          | true  | terminated      | by terminate         |
+    parent's terminate |       | terminated      | terminated           |
+    terminate          | true  | terminated      | terminated           |
     pause              | true  | running, paused | done                 | mail
     skip               | true  | done            | done                 |
     skipping start     | true  | running         | done                 | mail next
     waiting start      | true  | running         | done                 | mail next
-    replacing start    | true  | done            | done                 | next
+    replacing start    | true  | running         | done                 | mail next
     no change (false): start, cancel, resume, rerun
-    no change (refused): message, fork, delete
-    no change (true): retry`,
+    no change: message, parent's cancel, parent's timeout, timeout, replace
+    no change (true): retry
+    no change (refused): fork, delete`,
   "returned, waiting for a child": `
     nothing            |       | running         | done                 |
-    cancel             | false | done            | done                 |
-    parent's cancel    |       | done            | done                 |
-    parent's timeout   |       | done            | done                 |
-    parent's terminate |       | terminated      | by parent's end      |
-    timeout            |       | done            | done                 |
-    replace            |       | done            | done                 |
-    terminate          | true  | terminated      | by terminate         |
+    parent's terminate |       | terminated      | terminated           |
+    terminate          | true  | terminated      | terminated           |
     pause              | true  | running, paused | done                 |
     skip               | true  | done            | done                 |
     skipping start     | true  | running         | done                 | next
     waiting start      | true  | running         | done                 | next
-    replacing start    | true  | done            | done                 | next
-    no change (false): start, resume, retry, rerun
-    no change (refused): message, fork, delete`,
+    replacing start    | true  | running         | done                 | next
+    no change (false): start, cancel, resume, retry, rerun
+    no change: message, parent's cancel, parent's timeout, timeout, replace
+    no change (refused): fork, delete`,
   "returned, held": `
     nothing            |       | held            | done                 | mail
-    cancel             | true  | undone          | by cancel            | refund unbook
-    parent's cancel    |       | done            | done                 |
-    parent's timeout   |       | done            | done                 |
-    parent's terminate |       | terminated      | by parent's end      |
-    timeout            |       | done            | done                 |
-    replace            |       | done            | done                 |
-    terminate          | true  | terminated      | by terminate         |
+    cancel             | false | done            | done                 |
+    parent's terminate |       | terminated      | terminated           |
+    terminate          | true  | terminated      | terminated           |
     pause              | true  | held, paused    | done                 | mail
     skip               | true  | done            | done                 |
     skipping start     | true  | held            | done                 | mail next
     waiting start      | true  | held            | done                 | mail next
-    replacing start    | true  | done            | done                 | next
+    replacing start    | true  | held            | done                 | mail next
     no change (false): start, resume, rerun
-    no change (refused): message, fork, delete
-    no change (true): retry`,
+    no change: message, parent's cancel, parent's timeout, timeout, replace
+    no change (true): retry
+    no change (refused): fork, delete`,
   "returned, paused": `
     nothing            |       | running, paused | done                 |
-    parent's terminate |       | terminated      | by parent's end      |
-    terminate          | true  | terminated      | by terminate         |
+    parent's terminate |       | terminated      | terminated           |
+    terminate          | true  | terminated      | terminated           |
     resume             | true  | running         | done                 |
     skipping start     | true  | running, paused | done                 | next
     waiting start      | true  | running, paused | done                 | next
     replacing start    | true  | running, paused | done                 | next
     no change (false): start, cancel, pause, retry, rerun
-    no change (refused): message, fork, delete
-    no change: parent's cancel, parent's timeout, timeout, replace
-    no change (true): skip`,
+    no change: message, parent's cancel, parent's timeout, timeout, replace
+    no change (true): skip
+    no change (refused): fork, delete`,
   "cancelling, retrying its clean-up": `
     nothing            |       | undoing         | by earlier cancel    | tidy refund unbook
     parent's terminate |       | terminated      | by parent's end      |
@@ -384,9 +374,9 @@ const TABLE: Record<string, string> = {
     waiting start      | true  | undoing         | done                 | tidy refund unbook next
     replacing start    | true  | undoing         | done                 | tidy refund unbook next
     no change (false): start, resume, rerun
-    no change (refused): message, fork, delete
+    no change: message, parent's cancel, parent's timeout, timeout, replace
     no change (true): cancel, retry
-    no change: parent's cancel, parent's timeout, timeout, replace`,
+    no change (refused): fork, delete`,
   "cancelling, held": `
     nothing            |       | held            | by earlier cancel    | tidy refund unbook
     cancel             | true  | undone          | by earlier cancel    | refund unbook
@@ -399,9 +389,9 @@ const TABLE: Record<string, string> = {
     waiting start      | true  | held            | done                 | tidy refund unbook next
     replacing start    | true  | done            | done                 | refund unbook next
     no change (false): start, resume, rerun
-    no change (refused): message, fork, delete
-    no change: parent's cancel, parent's timeout, timeout
-    no change (true): retry`,
+    no change: message, parent's cancel, parent's timeout, timeout
+    no change (true): retry
+    no change (refused): fork, delete`,
   "cancelling, paused": `
     nothing            |       | undoing, paused | by earlier cancel    | tidy refund unbook
     parent's terminate |       | terminated      | by parent's end      |
