@@ -7,6 +7,7 @@ await import("../src/durable/workflow/code/stored_random_test.ts");
 await import("../src/durable/workflow/history/failed_runs_test.ts");
 await import("../src/durable/workflow/history/format_1_test.ts");
 await import("../src/durable/workflow/history/formats_test.ts");
+await import("../src/durable/workflow/history/lenient_test.ts");
 await import("../src/durable/workflow/history/version_recipes_test.ts");
 await import("../src/durable/workflow/index/list_test.ts");
 await import("../src/durable/workflow/index/run_table_test.ts");
