@@ -136,3 +136,15 @@ test("the notice of a leave still comes if the node dies before its last reply",
   await sim.advance(30_000);
   assertEquals(heard, ["failed", "node-down"]);
 });
+
+test("a node's own leave gives no notice to a watch that is still looking for its name", async () => {
+  using _log = recordLog();
+  const { sim, home, away, boss, heard } = await stage();
+  sim.partition(["home"], ["away"]);
+  away.node.register("new", away.system.spawn(() => new Worker()), Working);
+  await boss.watch({ worker: new ClusterClient(home.node).remoteAddr("new", Working) });
+  await sim.advance(100);
+  await sim.run(home.node.leave({ timeout: 100 }));
+  await sim.advance(60_000);
+  assertEquals(heard, []);
+});
