@@ -5,6 +5,7 @@ await import("../src/attached_listener_test.ts");
 await import("../src/base/data/transient_map_test.ts");
 await import("../src/base/log_test.ts");
 await import("../src/base/platform/async_context_fallback_test.ts");
+await import("../src/base/platform/heap_test.ts");
 await import("../src/base/platform/socket_polls_test.ts");
 await import("../src/compiler_errors_test.ts");
 await import("../src/guarantees_test.ts");

@@ -46,6 +46,10 @@ export class TransientMap<K, V> {
     return true;
   }
 
+  values(): MapIterator<V> {
+    return this.#map.values();
+  }
+
   /** Removes all entries, and returns their values in the order in which they were added. */
   takeAll(): V[] {
     const values = [...this.#map.values()];

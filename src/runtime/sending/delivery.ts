@@ -10,7 +10,7 @@ import type { StopReason, Terminated } from "../../watch.ts";
 import { failedActorOf, PendingAsk, type RemoteAskOptions } from "./ask.ts";
 import { probeOf } from "../reporting/instrument.ts";
 import { cellOf, offer, submit } from "./sending.ts";
-import type { TellOrigin } from "./waiter.ts";
+import type { RelayOptions, TellOrigin } from "./waiter.ts";
 
 /** Resolves when a local actor has ended, without observing its failure; undefined for other addresses. */
 export function endOf(ref: ActorRef<never>): Promise<Terminated> | undefined {
@@ -68,7 +68,7 @@ export function offerTo(
   const cell = cellOf(ref);
   if (cell !== undefined) offer(cell, message, settled, origin);
   // An actor of another process: its address never rejects.
-  else ref.doSend(message).then(settled);
+  else ref.doSend(message, { "~origin": origin } as RelayOptions).then(settled);
 }
 
 /** Sends an ask with a timeout of `timeoutMs`. */

@@ -7,7 +7,7 @@
  */
 
 import { runAs } from "../../base/platform/async_context.ts";
-import { contextOwner, type SideWork } from "../running/context_owner.ts";
+import { contextOwner, isSideWork, type SideWork } from "../running/context_owner.ts";
 import type { Cell } from "../life/cell.ts";
 
 /** Every message writes this, and V8 reaches the fields of a constant faster than the variables of a module. */
@@ -39,6 +39,20 @@ export function ownerOf(signal: AbortSignal & { [OWNER]?: Cell } | undefined): C
 /** The actor that sends now, as far as that is known; `signal` is the one that it sends with. */
 export function currentSender(signal?: AbortSignal): Cell | undefined {
   return running.cell ?? contextOwner() ?? ownerOf(signal);
+}
+
+/** An actor whose handler waits for a tell to another node, and the number of that handler's turn. */
+export interface BlockedSender {
+  readonly cell: Cell;
+  readonly turn: number;
+}
+
+/** The handler that sends now, if it is known and may await its send. */
+export function blockedSender(signal?: AbortSignal): BlockedSender | undefined {
+  const cell = currentSender(signal);
+  return cell === undefined || cell.terminated !== undefined || isSideWork()
+    ? undefined
+    : { cell, turn: cell.mailbox.taken };
 }
 
 /**

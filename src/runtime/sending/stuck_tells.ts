@@ -1,6 +1,5 @@
 /**
- * Logs the deadlocks in one process that could not be broken: a cycle of tells, and a group restart that waits for room
- * in a mailbox.
+ * Logs a group restart that is stuck, because a member waits for room in a mailbox.
  * @module
  */
 
@@ -10,7 +9,7 @@ import { warnOnce } from "../../base/log.ts";
 import type { Cell } from "../life/cell.ts";
 import { scheduleInBackground } from "../../base/waiting/background_timer.ts";
 import type { Waiter } from "./waiter.ts";
-import { cycleOf, describeCycle, isReleasable, type Wait, waitsOf } from "./waits.ts";
+import { isReleasable, type Wait, waitsOf } from "./waits.ts";
 
 /** How many messages the receiver of a tell has taken, and for how long that number has stayed the same. */
 interface Progress {
@@ -18,14 +17,8 @@ interface Progress {
   quietMs: number;
 }
 
-/** The tells whose receiver has made no progress for a long time. A cycle can span several systems. */
+/** The tells whose receiver has made no progress for a long time. */
 const stuck: WeakSet<Wait> = new WeakSet();
-
-/**
- * The actors of the cycles that were logged, and how many messages each had taken by then. One deadlock can have many
- * cycles, as between a boss and its workers. An actor that has taken another message has left that deadlock.
- */
-const logged: WeakMap<Cell, number> = new WeakMap();
 
 /** Follows the blocked tells of a system's actors, with one timer that keeps neither a process nor a test alive. */
 export class StuckTells {
@@ -69,7 +62,6 @@ export class StuckTells {
       this.#followed.delete(tell);
     }
     senders.forEach(warnIfGroupWaits);
-    for (const cycle of new Set(Array.from(senders, cycleOf))) if (cycle !== undefined) warnIfStuck(cycle);
     this.#timer = this.#followed.size > 0 ? this.#schedule() : undefined;
   }
 }
@@ -96,18 +88,4 @@ function warnIfGroupWaits(cell: Cell): void {
     `waited ${STUCK_AFTER_MS / 1_000} s for room in the mailbox of ${tell.to.id}. If its started hook awaits that ` +
     "tell, send it from a handler instead, or give it a timeout.";
   warnOfDeadlock(cell, cell.id, message);
-}
-
-/** Warns if each actor of a cycle still waits for the next one, with a stuck tell or for a reply. */
-function warnIfStuck(cycle: readonly Cell[]): void {
-  const waitsForNext = (cell: Cell, index: number): boolean => {
-    const next = cycle[(index + 1) % cycle.length];
-    return waitsOf(cell).some((wait) => wait.to === next && (wait.isForRoom ? isStuck(wait) : !wait.isDone));
-  };
-  if (cycle.some((cell) => logged.get(cell) === cell.mailbox.taken) || !cycle.every(waitsForNext)) return;
-  for (const cell of cycle) logged.set(cell, cell.mailbox.taken);
-  const message = `Tells have waited ${STUCK_AFTER_MS / 1_000} s for room in a cycle that Cinema cannot break: ` +
-    `${describeCycle(cycle)}. If the handlers await them, that is a deadlock. Let an actor call its own method ` +
-    "instead of telling itself, or send the results to a second actor.";
-  warnOfDeadlock(cycle[0]!, cycle[0]!.id, message);
 }

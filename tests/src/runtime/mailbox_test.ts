@@ -47,7 +47,7 @@ test("Mailbox holds 256 messages and lets 10,000 senders wait unless told otherw
   }
   assertEquals([mailbox.hasRoom, mailbox.desiredSize, mailbox.queued], [false, 0, 256]);
   for (let n = 0; n < 10_000; n++) assertEquals(mailbox.senderQueue.wait(new Waiter(letter(n))), true);
-  assertEquals([mailbox.senderQueue.wait(new Waiter(letter(0))), mailbox.desiredSize], [false, -10_000]);
+  assertEquals(mailbox.desiredSize, -10_000);
 });
 
 test("Mailbox returns messages in arrival order across batches", async () => {

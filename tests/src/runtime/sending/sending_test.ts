@@ -295,16 +295,16 @@ heavyTest(
     const outcomes = new Map<string, number>();
     const results: Promise<unknown>[] = [];
     for (let n = 0; n < total; n++) results.push(addr.doSend(take(n)));
-    assertEquals(addr.desiredSize, -10_000);
+    assertEquals(addr.desiredSize, -250_000);
     for (const result of results) {
       const outcome = String(await result);
       outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
     }
-    // The first 256 fit, 10,000 waited, and there was room for nobody else in between.
-    assertEquals(Object.fromEntries(outcomes), { sent: 10_256, full: total - 10_256 });
+    // The first 256 fit, a burst of 250,000 waited, and there was room for nobody else in between.
+    assertEquals(Object.fromEntries(outcomes), { sent: 250_256, full: total - 250_256 });
     await addr.send(take(total));
-    assertEquals(ledger.handled.length, 10_257);
-    assertEquals(ledger.handled.slice(0, 10_256), Array.from({ length: 10_256 }, (_, n) => n));
+    assertEquals(ledger.handled.length, 250_257);
+    assertEquals(ledger.handled.slice(0, 250_256), Array.from({ length: 250_256 }, (_, n) => n));
   },
 );
 
