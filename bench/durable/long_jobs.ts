@@ -67,7 +67,7 @@ async function simulatedWaits(jobs: readonly Job[], workers: number, shards: num
         step("transcode", () => {
           startedAt.set(key, sim.now);
           return new Promise<void>((resolve) => clock.schedule(durationMs, resolve));
-        }), { strict: true, maxSteps: 1 });
+        }), { maxSteps: 1 });
       return entities;
     });
 

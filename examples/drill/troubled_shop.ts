@@ -113,7 +113,7 @@ export class TroubledShop implements AsyncDisposable {
     const at = (share: number) => keyOf(Math.floor(share * orders / 100) * 100 + 10);
     const untaxed = Array.from({ length: HELD_ORDERS }, (_, i) => keyOf(Math.floor(orders / 5) + 1 + i * 4));
     this.troubled = { untaxed, captured: at(0.47), undeliverable: at(0.83) };
-    entities.host(Orders, (order, ctx) => this.#placeOrder(order, ctx), { strict: true });
+    entities.host(Orders, (order, ctx) => this.#placeOrder(order, ctx));
     entities.host(Parcels, { queue: { concurrency: 20 } });
     entities.host(Reports);
     entities.host(Stocks, () => new Stock({ count: 0 }));

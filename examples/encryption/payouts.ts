@@ -33,5 +33,5 @@ export function hostPayouts(entities: Entities, keyring: Keyring, bank: Bank): v
     return await step("pay", async ({ idempotencyKey }) => {
       return keyring.encrypt(await bank.pay({ account, holder, cents: payout.cents, idempotencyKey }));
     });
-  }, { strict: true, steps: { around: (_, run) => keyring.encryptErrors(run) } });
+  }, { steps: { around: (_, run) => keyring.encryptErrors(run) } });
 }
