@@ -25,19 +25,28 @@ export async function testReplyStreams(project: Project): Promise<void> {
   await assertRejects(() => play("otherAbort"), Error, "Another abort");
 }
 
-/** Runs a script that has started work with the signal of a reply, and then leaves that reply. */
+/** Runs a script that has started work with a signal, which Cinema then aborts. */
 export async function testAbortedWork(project: Project): Promise<void> {
   await project.write({ "aborted_work.ts": await read("tests/runtimes/aborted_work_program.ts") });
-  assertEquals(await project.run("aborted_work.ts"), "ended");
-  const awaited = project.run("aborted_work.ts await");
-  // Deno reports a failed top-level await like any unhandled rejection, so Cinema cannot tell the two apart.
-  if (project.runtime.name === "Deno") assertEquals(await awaited, "");
-  else await assertRejects(() => awaited, Error, "AbortError");
+  for (const signal of ["reply", "actor"]) {
+    assertEquals(await project.run(`aborted_work.ts ${signal}`), "ended");
+    assertEquals(await project.run(`aborted_work.ts ${signal} main`), "uncaught-abort");
+    const awaited = project.run(`aborted_work.ts ${signal} await`);
+    // Deno reports a failed top-level await like any unhandled rejection, so Cinema cannot tell the two apart.
+    if (project.runtime.name === "Deno") assertEquals(await awaited, "uncaught-abort");
+    else await assertRejects(() => awaited, Error, "Abort");
+  }
   if (project.runtime.name !== "Node.js") return;
-  assertEquals(await project.run("--unhandled-rejections=strict aborted_work.ts"), "ended");
-  assertEquals(await project.sh("NODE_OPTIONS=--unhandled-rejections=strict node aborted_work.ts"), "ended");
+  const strict = "--unhandled-rejections=strict";
+  assertEquals(await project.run(`${strict} aborted_work.ts reply`), "ended");
+  assertEquals(await project.run(`${strict} aborted_work.ts actor`), "ended");
+  assertEquals(await project.run(`${strict} aborted_work.ts reply await`), "uncaught-abort");
+  assertEquals(await project.sh(`NODE_OPTIONS=${strict} node aborted_work.ts reply`), "ended");
   await project.write({ "strict.json": '{ "nodeOptions": { "unhandled-rejections": "strict" } }' });
-  assertEquals(await project.run("--no-warnings --experimental-config-file=strict.json aborted_work.ts"), "ended");
+  assertEquals(
+    await project.run("--no-warnings --experimental-config-file=strict.json aborted_work.ts reply"),
+    "ended",
+  );
 }
 
 /** Attaches the manual's generators and bare sources to an actor, which restarts and then stops. */
@@ -48,8 +57,10 @@ export async function testAttachedStreams(project: Project): Promise<void> {
     "attached_streams.ts": await read("tests/runtimes/attached_streams_program.ts"),
   });
   const play = playerOf(project, "attached_streams.ts");
-  for (const source of ["lines", "follow", "file", "readline", "generatorWithListeners"]) {
+  const sources = ["lines", "follow", "file", "readline", "generatorWithListeners"];
+  if (project.runtime.name !== "Bun") sources.push("childWithoutListener");
+  for (const source of sources) {
     assertEquals(await play(source), "Bad item\nCrashed\nstopped after 3 starts", source);
   }
-  await assertRejects(() => play("childWithoutListener"), Error, "AbortError");
+  if (project.runtime.name === "Bun") await assertRejects(() => play("childWithoutListener"), Error, "AbortError");
 }

@@ -10,6 +10,7 @@
 
 import { ASK_TIMEOUT_MS } from "../../base/limits.ts";
 import { Deadline, type Deadlines } from "../../base/waiting/deadlines.ts";
+import { warnIfOutsideActors } from "./own_aborts.ts";
 import { interceptRejections, listenForRejections } from "./rejections.ts";
 
 /** Receives the error of an ask whose rejection was never handled. */
@@ -92,6 +93,7 @@ function claim(promise: Promise<unknown>, reason: unknown): boolean {
   const ofError = isObjectOrFunction(reason) ? hosts.get(reason) : undefined;
   const host = ofError === undefined ? hosts.get(promise) : ofError;
   if (host === undefined) return false;
+  if (host === null) warnIfOutsideActors(reason);
   if (host === null || unhandled.has(reason)) return true;
   if (host.deadlines === undefined) {
     host.tell(reason);

@@ -16,6 +16,7 @@ import { firstWaitOf } from "../sending/waits.ts";
 import type { Cell } from "../life/cell.ts";
 import { REPORTS_LATE_ERRORS } from "../life/durable_hooks.ts";
 import { originOfAbort } from "../reporting/drops.ts";
+import { newAbortReason } from "../reporting/own_aborts.ts";
 import { codeIn, LocalEnvelope, type Turn, typeOf } from "../sending/envelope.ts";
 import { ABANDONED } from "./handler_wait.ts";
 import { type Incarnation, unhandled } from "../life/incarnation.ts";
@@ -80,13 +81,18 @@ export function answer({ ask, turn }: Work, value: unknown): void {
   else if (turn === undefined) cancelStreamsIn(value, 0);
 }
 
+/** Aborts the signal of a late reply. */
+function abortUnwanted(cell: Cell, controller: AbortController): void {
+  abortAs(cell, controller, newAbortReason(`No caller awaits the LateReply of ${cell.id}`));
+}
+
 /** The runtime for the late replies of an actor that reports their errors itself. */
-const QUIET: LateReplyRuntime<Cell, PendingAsk> = { holdOpen, abortAs, discard: cancelStreamsIn };
+const QUIET: LateReplyRuntime<Cell, PendingAsk> = { holdOpen, abortAs: abortUnwanted, discard: cancelStreamsIn };
 
 /** The runtime for the late replies of all other actors. */
 const REPORTING: LateReplyRuntime<Cell, PendingAsk> = {
   holdOpen,
-  abortAs,
+  abortAs: abortUnwanted,
   discard: cancelStreamsIn,
   reportFailure: (cell, error) => cell.survive({ error, isKnown: false }),
 };

@@ -22,7 +22,7 @@ const FIELDS_MAX = 256;
 
 const tables: WeakSet<object> = new WeakSet();
 
-/** Removes the abort listeners of streams that the program has dropped. */
+/** Cancels the source of a stream that the program has dropped, which also removes its abort listener. */
 let dropped: FinalizationRegistry<() => void> | undefined;
 
 /**
@@ -78,8 +78,9 @@ function abortable(source: ReadableStream, signal: AbortSignal): ReadableStream 
   if (source.constructor !== ReadableStream) return source;
   const type = isByteStream(source) ? "bytes" : undefined;
   const reader = source.getReader();
-  // The listener does not refer to the new stream, so a signal that lives long does not keep a dropped reply.
-  const stopListening = onAbort(signal, () => reader.cancel(signal.reason).catch(ignore("The reader gets the abort")));
+  // This does not refer to the new stream, so a signal that lives long does not keep a dropped reply.
+  const cancel = () => reader.cancel(signal.reason).catch(ignore("A reader gets the abort instead"));
+  const stopListening = onAbort(signal, cancel);
   reader.closed.then(stopListening, stopListening);
   const stream = new ReadableStream({
     type: type as undefined,
@@ -93,7 +94,7 @@ function abortable(source: ReadableStream, signal: AbortSignal): ReadableStream 
     cancel: (reason) => reader.cancel(reason),
   }, { highWaterMark: 0 });
   if (typeof FinalizationRegistry === "function") {
-    (dropped ??= new FinalizationRegistry(call)).register(stream, stopListening);
+    (dropped ??= new FinalizationRegistry(call)).register(stream, cancel);
   }
   return stream;
 }
