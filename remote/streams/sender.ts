@@ -2,11 +2,13 @@
  * The state machine for the streams that one connection sends. It cuts chunks into pieces, within each stream's credit,
  * and lets the streams take turns.
  *
- * Whatever the peer grants, a stream holds at most one chunk beyond `READ_AHEAD_BYTES`.
+ * Whatever the peer grants, a stream holds at most one chunk beyond `READ_AHEAD_BYTES`. A server also limits those
+ * chunks together: while many wait, it starts a stream only once that has a reader.
  * @module
  */
 
 import { Queue } from "../../src/spi.ts";
+import { unreadBytesMax } from "../limits.ts";
 import { borrowBytes, releaseBytes } from "../wire/buffer_pool.ts";
 import type { Fault } from "../wire/envelope.ts";
 import type { FrameWriter } from "../wire/frame_writer.ts";
@@ -17,6 +19,7 @@ import {
   PIECE_BYTES_MIN,
   PIECE_OVERHEAD,
   pieceBytesMax,
+  REPLY_CREDIT,
   type StreamEffects,
   type StreamEnding,
 } from "./pieces.ts";
@@ -26,6 +29,17 @@ const BATCH_BYTES = 131_072;
 
 /** How far a source is read ahead of a busy connection, so that a burst of small chunks does not overrun it. */
 const READ_AHEAD_BYTES = 65_536;
+
+/** What the first chunk of a stream counts until its source has given it. */
+const FIRST_CHUNK_BYTES = 262_144;
+
+/** The limits of a {@linkcode StreamSender}. */
+export interface StreamSenderOptions {
+  /** The limit of the peer. */
+  readonly frameBytesMax: number;
+  /** While this many bytes of chunks wait, no stream without a reader starts. Only a server sets it. */
+  readonly waitingBytesMax?: number | undefined;
+}
 
 /** Where the chunks of a stream come from. */
 export interface ChunkSource {
@@ -50,8 +64,8 @@ export class OutgoingStream {
   readonly id: number;
   readonly source: ChunkSource;
   readonly chunks: Queue<QueuedChunk> = new Queue();
-  /** It is `"draining"` while the source's end waits behind chunks. */
-  state: "open" | "draining" | "ended" = "open";
+  /** It is `"held"` while its source may not be read yet, and `"draining"` while the end waits behind chunks. */
+  state: "held" | "open" | "draining" | "ended" = "held";
   /** The source's error, once it has ended with one. */
   fault: Fault | undefined;
   /** The cost of the chunks that wait. */
@@ -68,7 +82,7 @@ export class OutgoingStream {
 
   /** Whether the next chunk should be read from the source. */
   get wantsChunk(): boolean {
-    return this.queued < Math.min(READ_AHEAD_BYTES, this.limit - this.sent);
+    return this.state !== "held" && this.queued < Math.min(READ_AHEAD_BYTES, this.limit - this.sent);
   }
 }
 
@@ -77,16 +91,23 @@ export class StreamSender {
   readonly #writer: FrameWriter;
   readonly #effects: StreamEffects;
   readonly #frameBytesMax: number;
+  readonly #waitingBytesMax: number;
   readonly #streams: Map<number, OutgoingStream> = new Map();
   /** The streams that have a piece and credit for it, in the order of their turns. */
   readonly #turns: Set<OutgoingStream> = new Set();
+  /** The streams that are `"held"`, oldest first. */
+  readonly #held: Set<OutgoingStream> = new Set();
+  /** The streams without a reader whose sources are asked for their first chunks. */
+  readonly #starting: Set<OutgoingStream> = new Set();
+  /** The sum of the streams' `queued`. */
+  #queued = 0;
   #nextId = 1;
 
-  /** `frameBytesMax` is the limit of the peer. */
-  constructor(writer: FrameWriter, effects: StreamEffects, frameBytesMax: number) {
+  constructor(writer: FrameWriter, effects: StreamEffects, options: StreamSenderOptions) {
     this.#writer = writer;
     this.#effects = effects;
-    this.#frameBytesMax = frameBytesMax;
+    this.#frameBytesMax = options.frameBytesMax;
+    this.#waitingBytesMax = options.waitingBytesMax ?? Infinity;
   }
 
   /** How many streams are open. */
@@ -102,6 +123,8 @@ export class StreamSender {
   open(credit: number, source: ChunkSource): OutgoingStream {
     const stream = new OutgoingStream(this.#nextId++, credit, source);
     this.#streams.set(stream.id, stream);
+    this.#held.add(stream);
+    this.#startHeld();
     this.#effects.counted(1);
     return stream;
   }
@@ -109,7 +132,7 @@ export class StreamSender {
   /**
    * Sends a chunk. Bytes that are too many for the peer to join arrive as several chunks.
    *
-   * @throws {RangeError} If a value is too large for the peer.
+   * @throws {RangeError} If a value is too large for the peer, or too many bytes wait for it.
    */
   send(stream: OutgoingStream, { kind, bytes }: EncodedChunk): void {
     if (stream.state !== "open") return;
@@ -119,9 +142,16 @@ export class StreamSender {
         `Cannot send a chunk of ${bytes.length} bytes: the reader's frameBytesMax is ${this.#frameBytesMax}`,
       );
     }
+    if (bytes.length > READ_AHEAD_BYTES && this.#queued >= unreadBytesMax(this.#waitingBytesMax)) {
+      throw new RangeError(
+        `Cannot send a chunk: ${this.#queued} bytes of streams wait for this connection's readers. ` +
+          "Open fewer streams at a time, use smaller chunks, or raise the server's sendBytesMax",
+      );
+    }
     const chunk: QueuedChunk = { rest: bytes, copy: undefined, kind, partKind: isTooLarge ? kind : "part" };
     stream.chunks.push(chunk);
-    stream.queued += bytes.length + PIECE_OVERHEAD;
+    this.#starting.delete(stream);
+    this.#count(stream, bytes.length + PIECE_OVERHEAD);
     // Small chunks have more room, so that they need not take turns with a transfer.
     const hasRoom = this.#writer.length < (bytes.length < PIECE_BYTES_MIN ? 2 : 1) * BATCH_BYTES;
     if (hasRoom && stream.chunks.length === 1 && stream.sent < stream.limit) this.#writePiece(stream);
@@ -138,6 +168,8 @@ export class StreamSender {
     if (stream.state !== "open") return;
     stream.state = "draining";
     stream.fault = fault;
+    this.#starting.delete(stream);
+    this.#startHeld();
     this.#advance(stream);
   }
 
@@ -152,10 +184,14 @@ export class StreamSender {
     }
   }
 
-  /** Handles a grant, which is the stream's credit in all. */
+  /** Handles a grant, which is the stream's credit in all. One of at least `REPLY_CREDIT` shows a reader. */
   grant(id: number, limit: number): void {
     const stream = this.#streams.get(id);
     if (stream === undefined) return;
+    if (limit >= REPLY_CREDIT) {
+      if (this.#held.delete(stream)) stream.state = "open";
+      if (this.#starting.delete(stream)) this.#startHeld();
+    }
     stream.limit = Math.max(stream.limit, limit);
     this.#advance(stream);
   }
@@ -166,6 +202,9 @@ export class StreamSender {
     if (stream === undefined) return;
     this.#streams.delete(id);
     this.#turns.delete(stream);
+    this.#held.delete(stream);
+    this.#starting.delete(stream);
+    this.#count(stream, -stream.queued);
     stream.state = "ended";
     stream.source.stop(ending);
     this.#effects.counted(-1);
@@ -182,7 +221,25 @@ export class StreamSender {
 
   /** Stops every source, because the connection has ended. */
   lost(error: Error): void {
+    this.#held.clear();
     for (const id of this.#streams.keys()) this.release(id, { by: "self", error });
+  }
+
+  #count(stream: OutgoingStream, bytes: number): void {
+    stream.queued += bytes;
+    this.#queued += bytes;
+    if (this.#held.size > 0) this.#startHeld();
+  }
+
+  /** Starts as many streams without a reader as there is room for. */
+  #startHeld(): void {
+    for (const stream of this.#held) {
+      if (this.#queued + this.#starting.size * FIRST_CHUNK_BYTES >= this.#waitingBytesMax) return;
+      this.#held.delete(stream);
+      this.#starting.add(stream);
+      stream.state = "open";
+      this.#advance(stream);
+    }
   }
 
   /** Takes the next step that the stream's chunks and credit allow. */
@@ -207,7 +264,7 @@ export class StreamSender {
     const payload = isLast ? chunk.rest : chunk.rest.subarray(0, bytesMax);
     if (isLast) stream.chunks.shift();
     else chunk.rest = chunk.rest.subarray(bytesMax);
-    stream.queued -= payload.length + (isLast ? PIECE_OVERHEAD : 0);
+    this.#count(stream, -payload.length - (isLast ? PIECE_OVERHEAD : 0));
     stream.sent += payload.length + PIECE_OVERHEAD;
     this.#writer.appendPiece(isLast ? chunk.kind : chunk.partKind, stream.id, payload);
     if (isLast && chunk.copy !== undefined) releaseBytes(chunk.copy);
