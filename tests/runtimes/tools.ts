@@ -1,7 +1,7 @@
 // The package under the tools that people use on Node.js: loaders, test runners, bundlers, and flags that threads
 // inherit. Each runs the program in `tools/`.
 
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { edited } from "../examples/edited.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
@@ -43,14 +43,13 @@ function spiesTest(api: string, fields: string): string {
     class Catalog extends MethodActor {
       list({ limit = 10 }) { return limit; }
     }
-    test("a spied method gets its fields, and only the ids of addresses differ for toEqual", async () => {
+    test("a spied method gets its fields, and two addresses differ for toEqual", async () => {
       const list = ${api}.spyOn(Catalog.prototype, "list");
       const system = new ActorSystem();
       const [one, other] = [system.spawn(() => new Catalog()), system.spawn(() => new Catalog())];
       expect(await ask(one).list(${fields})).toBe(10);
       expect(list).toHaveBeenCalledTimes(1);
-      expect(one).toEqual(other);
-      expect(one.id).not.toBe(other.id);
+      expect(one).not.toEqual(other);
       await system.shutdown();
     }, 60_000);`;
 }

@@ -1,5 +1,5 @@
 import { assertEquals, assertFalse, assertStrictEquals, assertStringIncludes, assertThrows } from "@std/assert";
-import { Actor, ActorSystem, type Message, SupervisorStrategy } from "../../mod.ts";
+import { Actor, ActorSystem, type Message, pool, SupervisorStrategy } from "../../mod.ts";
 import { cellOf } from "../../src/runtime/sending/sending.ts";
 import { spawnTaker, take } from "../support/taker.ts";
 import { VirtualSystem } from "../support/virtual.ts";
@@ -116,7 +116,15 @@ Deno.test("Addr prints the actor's id in a string and in a log", async () => {
   assertEquals([addr.id, `${addr}`], ["/store", "/store"]);
   assertStringIncludes(Deno.inspect(addr), "/store");
   assertEquals(spawnTaker(system).addr.id.startsWith("/Taker-"), true);
-  assertEquals(Object.keys(addr), []);
+});
+
+Deno.test("different addresses and pools differ in their own properties, even across systems", async () => {
+  await using system = new ActorSystem();
+  await using otherSystem = new ActorSystem();
+  const addrs = [system, system, otherSystem].map((each) => spawnTaker(each).addr);
+  const pools = addrs.slice(1).map((second) => pool([addrs[0]!, second]));
+  const copies = new Set([...addrs, ...pools].map((addr) => JSON.stringify({ ...addr })));
+  assertEquals(copies.size, 5);
 });
 
 Deno.test("cellOf() returns undefined for anything but a real local address", async () => {

@@ -8,7 +8,17 @@ import { cellOf } from "../../../../src/runtime/sending/sending.ts";
 import { Waits } from "../../../../src/runtime/sending/waits.ts";
 import { BATCH_RELEASED_AFTER_MS, RELEASED_MAX } from "../../../../src/base/limits.ts";
 import { test } from "../../../support/pure.ts";
-import { act, boom, type Child, type Do, hang, parentOf, type Script, Stage } from "../../../support/scripted.ts";
+import {
+  act,
+  boom,
+  type Child,
+  type Do,
+  hang,
+  parentOf,
+  type Script,
+  Scripted,
+  Stage,
+} from "../../../support/scripted.ts";
 
 const strategy = SupervisorStrategy.restart(3, 10_000);
 const nothing = act(() => {});
@@ -637,4 +647,77 @@ test("a member may ask, await and flood a younger sibling in a handler that star
   await family.crash("worker");
   await family.clock.advance(10);
   assertEquals(family.handled, upTo(100));
+});
+
+/** A group of an older sibling, a connection that fails after 10 ms, and a worker. */
+async function failingGroup(worker: Script = {}): Promise<Family> {
+  const family = new Family();
+  const children = { older: { strategy }, connection: { strategy }, worker: { strategy, script: worker } };
+  await family.start(children, { children: "one-for-all" });
+  await family.run("connection", (ctx) => ctx.sleep(10).then(boom));
+  return family;
+}
+
+/** Asks a member of the family, and notes the outcome in its results. */
+async function askOf(family: Family, name: string, message: Do = nothing): Promise<void> {
+  const outcome = await family.addrs.get(name)!.send(message).then(() => "answered", ({ outcome }) => outcome);
+  family.results.push(`${name} ${outcome}`);
+}
+
+test("an ask that keeps a sibling from ending fails at once in a group restart", async () => {
+  await using family: Family = await failingGroup({ stopped: () => askOf(family, "connection") });
+  for (const name of ["older", "worker"]) await family.run(name, () => askOf(family, "connection"));
+  await family.clock.advance(10);
+  assertEquals(family.results, Array(3).fill("connection not-delivered"));
+  assertEquals(family.take().slice(-3), ["+older", "+connection", "+worker"]);
+});
+
+test("an ask that holds up a group restart fails even if a sibling or a child makes it", async () => {
+  for (const isChild of [false, true]) {
+    await using family = await failingGroup();
+    const relayed = act(() => askOf(family, "connection"));
+    await family.run(
+      "worker",
+      (ctx) => isChild ? ctx.spawnChild(() => new Scripted()).trySend(relayed) : askOf(family, "older", relayed),
+    );
+    await family.clock.advance(10);
+    assertEquals(family.results, ["connection not-delivered", ...isChild ? [] : ["older answered"]]);
+    assertEquals(family.take().at(-1), "+worker");
+  }
+});
+
+test("asks that hold up no group restart are answered after it", async () => {
+  await using family: Family = await failingGroup({ stopped: () => family.pause(50) });
+  family.addrs.set("outsider", await family.spawn("outsider"));
+  await family.run("outsider", () => askOf(family, "connection"));
+  await family.run("worker", () => void askOf(family, "connection"));
+  await family.clock.advance(100);
+  assertEquals(family.results, Array(2).fill("connection answered"));
+});
+
+for (const way of ["stop", "drain", "closed"]) {
+  test(`a handler that awaits its child's end by ${way} releases the child's tells to it`, async () => {
+    await using family = new Family();
+    await family.start({ child: {} });
+    const child = family.addrs.get("child")!;
+    await family.run("parent", async (ctx) => {
+      await ctx.sleep(10);
+      if (way !== "closed") return await ctx.system.stop(child, { drain: way === "drain" });
+      ctx.stopChild(child);
+      await child.closed;
+    });
+    await family.run("child", () => family.tell("parent", 20));
+    assertEquals(family.results, ["sent"]);
+    await family.clock.advance(10);
+    assertEquals({ hook: family.take()[0], handled: family.handled }, { hook: "-child", handled: upTo(20) });
+  });
+}
+
+test("a handler that awaits the end of a living child leaves the child's tells their backpressure", async () => {
+  await using family = new Family();
+  await family.start({ child: {} });
+  await family.run("parent", () => Promise.race([family.addrs.get("child")!.closed, family.pause(1_000)]));
+  await family.run("child", () => family.tell("parent", 20));
+  await family.clock.advance(500);
+  assertEquals(family.results, ["sent"]);
 });
