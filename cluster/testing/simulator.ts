@@ -7,6 +7,7 @@ import { refuseText, refuseUnknown } from "../../src/spi.ts";
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { checkConfig, type MembershipConfig, PRESETS } from "../membership/config.ts";
 import type { NodeStatus } from "../membership/member.ts";
+import { TUNING_OPTIONS } from "../node/known_options.ts";
 import { Engine } from "./engine.ts";
 import type { SimulatedHost, Traffic } from "./host.ts";
 import { type FalseDown, InvariantChecker } from "./invariant_checker.ts";
@@ -69,7 +70,7 @@ export class ClusterSimulator {
     const { nodes, seed, preset = "lan", tuning, network, isFormed = true, traceMax = 1_000 } = options;
     const { countsFalseDowns = false, graceMs = 60_000 } = options;
     refuseUnknown(NETWORK_OPTIONS, network);
-    refuseUnknown({ call: "The option tuning", names: Object.keys(PRESETS.lan) }, tuning);
+    refuseUnknown(TUNING_OPTIONS, tuning);
     this.#seed = seed;
     const random = new SeededRandom(seed);
     const now = () => this.#engine.now;

@@ -10,7 +10,7 @@ import {
   type SendResult,
 } from "../../../mod.ts";
 import { NoRouteError, RemoteFailure, ReplyLostError } from "../../../remote/mod.ts";
-import type { KeyedSendOptions } from "../../../remote/outbox/outgoing.ts";
+import type { KeyedAddr, KeyedSendOptions } from "../../../remote/spi.ts";
 import { Desk, DeskProtocol, Office, roundTrip, untyped } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
 import { recordAll } from "../../support/record.ts";
@@ -258,10 +258,11 @@ Deno.test("writable() takes a stream with back-pressure", async () => {
   assertEquals(office.notes, notes.map(({ n }) => n));
 });
 
-Deno.test("send() refuses a key that is too long for a frame, and other asks on the connection succeed", async () => {
+Deno.test("forward() refuses a key that is too long for a frame, and other asks on the connection succeed", async () => {
   await using office = await Office.open();
-  const desk = await office.desk();
-  const echo = (options: KeyedSendOptions) => desk.send({ type: "echo", text: "hello" }, options);
+  const desk = await office.desk() as unknown as KeyedAddr;
+  const message = { type: "echo", text: "hello" };
+  const echo = (options: KeyedSendOptions) => desk.forward(message, options);
   const refused = echo({ key: "€".repeat(1_366) });
   const longest = echo({ key: "€".repeat(1_365) });
   await assertRejects(() => refused, MessageRefusedError, "1366 characters: the limit is 1365");

@@ -64,7 +64,7 @@ Deno.test("A bad key, value or limit fails its turn with an error that names it,
     ['Cannot store the row 1 of "rows": n is NaN', ({ rows }) => void (rows.get(1).n += undefined!)],
     ['the row 1 of "rows", which has 1048577 characters', ({ rows }) => rows.set(1, `${large}x`)],
     ["the limit must be a whole number from 0 to 10000, but is undefined", ({ rows }) => rows.range({} as never)],
-    ["and reverse, not start", ({ rows }) => rows.range({ limit: 1, start: 1 } as never)],
+    ['has no option "start"', ({ rows }) => rows.range({ limit: 1, start: 1 } as never)],
     ["but is 10001", ({ rows }) => rows.range({ limit: 10_001 })],
     ["the number of keys must be", ({ rows }) => rows.getMany(Array(10_001).fill(1))],
     ["one turn may write 100000 rows", fill(100_001, () => 0)],
@@ -384,10 +384,9 @@ Deno.test("A migration for a collection that is not declared is refused, and a r
   assertEquals(box.events.map((event) => event.kind === "unreadable" && event.what), ['its collection "rows"']);
   await using system = new ActorSystem();
   await using entities = await Entities.open(system, { store: new AuditedStore() });
-  for (const migration of [{ collections: () => 1 }, { collection: { rows: () => 1 } }]) {
-    const migrations = [migration as never];
-    assertThrows(() => entities.host(Boxes, () => new Box(), { migrations }), TypeError, "must convert rows by name");
-  }
+  const hostWith = (migration: object) => () => entities.host(Boxes, () => new Box(), { migrations: [migration] });
+  assertThrows(hostWith({ collections: () => 1 }), TypeError, "must convert rows by name");
+  assertThrows(hostWith({ collection: { rows: () => 1 } }), TypeError, "use collections");
   const migrations = [{ collections: { row: () => 1 } }];
   assertThrows(() => entities.host(Boxes, () => new Box(), { migrations }), TypeError, 'the collection "row", which');
 });

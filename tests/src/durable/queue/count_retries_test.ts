@@ -119,5 +119,9 @@ test("retries ignore the rate limit without countRetries, and an invalid countRe
   });
   assert(busiest() > 2);
   const queue = { rate: { ...rate, countRetries: 3 as never } };
-  await assertRejects(() => live(code, async () => {}, { options: { queue } }), TypeError, "countRetries must be true");
+  await assertRejects(
+    () => live(code, async () => {}, { options: { queue } }),
+    TypeError,
+    '"countRetries": it must be true',
+  );
 });

@@ -89,12 +89,12 @@ Deno.test("after a reload that fails, calls fail too, until another succeeds", (
   inFolder(async (folder) => {
     const path = `${folder}/app.db`;
     const { counter } = await load(path, "one");
-    await assertRejects(() =>
-      Entities.open(path, {
-        get surviveUnhandledRejections(): never {
-          throw new RangeError();
-        },
-      }), RangeError);
+    class Failing {
+      get surviveUnhandledRejections(): never {
+        throw new RangeError();
+      }
+    }
+    await assertRejects(() => Entities.open(path, new Failing()), RangeError);
     await assertRejects(() => counter.add(), MailboxClosedError);
     await using _ = (await load(path, "two")).entities;
     assertEquals(await counter.add(), "two 1");

@@ -345,7 +345,7 @@ test("a schedule rejects invalid options and stays unchanged", async () => {
         [{ cron: "0 0 30 2 *" }, "it names no time in the future"],
         [{ ...hourly, timeZone: "BST" }, 'Cannot use "BST" as a time zone'],
         [{ ...hourly, timeZone: "Berlin" }, 'Cannot use "Berlin" as a time zone'],
-        [{ ...hourly, timezone: "Europe/Berlin" }, 'with "timezone"'],
+        [{ ...hourly, timezone: "Europe/Berlin" }, '"timezone": use timeZone'],
         [{ ...hourly, busy: "queue" }, "busy must be one of"],
         [{ ...hourly, input: "x".repeat(20_000) }, "the limit is 16384"],
         ["0 * * * *", "must be strings"],
@@ -417,7 +417,7 @@ test("after a restart, the metrics have the last and next run of the first 20 sc
     await clock.advance(1.5 * HOUR);
   }, world);
   await using system = new ActorSystem({ clock: world.clock });
-  await using entities = await Entities.open(system, world);
+  await using entities = await Entities.open(system, { store: world.store });
   entities.host(Jobs, () => Promise.resolve());
   using page = observer(system, { token: "a-token-that-is-long-enough" });
   const headers = { authorization: "Bearer a-token-that-is-long-enough" };

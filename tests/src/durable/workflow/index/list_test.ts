@@ -101,7 +101,7 @@ test("list() returns each workflow once across pages, and scans by the rarest ta
 test("list() rejects an invalid filter instead of matching too many workflows", () =>
   live(code, async (_, __, entities) => {
     const wrong: Record<string, unknown> = {
-      'there is no option "tag"': { tag: { way: "done" } },
+      'has no option "tag"': { tag: { way: "done" } },
       "the filter must be an object": "held",
       'status must be one of running, undoing, held, done, undone, but is "failed"': { status: "failed" },
       'the tag "way" must be a string, but is undefined': { tags: { way: undefined } },
