@@ -1,7 +1,7 @@
 // The command line with `--db` and a PostgreSQL URL.
 
 import { assertEquals, assertMatch } from "@std/assert";
-import { Entities, PostgresStore, SqliteStore, workflow } from "@cinema/cinema/durable";
+import { Entities, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { ActorSystem } from "@cinema/cinema";
 import {
   Accounts,
@@ -87,20 +87,19 @@ Deno.test("`cinema list` infers the type of a kind without a release record from
     assertEquals(await types(), ["unknown", "unknown"]);
   }, { shards: 1 }));
 
-Deno.test("The command line creates and upgrades no tables, and backs up those of an earlier format", async () => {
+Deno.test("The command line creates and upgrades no tables", async () => {
   await using folder = await tempFolder();
   await inStore(async ({ schema, run }) => {
     const missing = newSchema();
     await fails(cinema(["start", "order", "1", "--db", urlOf(missing)]), /no store|no tables/);
     assertEquals((await run(`select from pg_namespace where nspname = '${missing}'`) as unknown[]).length, 0);
 
-    await run(`delete from "${schema}".store where format > 3; drop table if exists "${schema}".inbox cascade`);
-    await fails(cinema(["start", "order", "1", "--db", urlOf(schema)]), /format/);
-    await ok(cinema(["backup", `${folder.path}/a.jsonl`, "--db", urlOf(schema)]));
-    assertEquals((await run(`select from "${schema}".store where format > 3`) as unknown[]).length, 0);
+    await run(`delete from "${schema}".store where format > 5`);
+    for (const command of [["start", "order", "1"], ["backup", `${folder.path}/a.jsonl`]]) {
+      await fails(cinema([...command, "--db", urlOf(schema)]), /earlier format 5.*Use the version of Cinema/);
+    }
+    assertEquals((await run(`select from "${schema}".store where format > 5`) as unknown[]).length, 0);
   });
-  await using copy = await SqliteStore.open(`${folder.path}/copy.db`);
-  await copy.import((await Deno.open(`${folder.path}/a.jsonl`)).readable);
 });
 
 Deno.test("An error of the server does not show the password", async () => {

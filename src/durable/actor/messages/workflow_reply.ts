@@ -1,7 +1,6 @@
 /**
  * The reply to `ctx.start`. The actor registers as a watcher of the workflow, as a schedule does, with a note that
- * names the handler. Watchers exist in every release, so a workflow on an older node can send the reply too. If the
- * actor itself is on an older node, the reply stays in the store.
+ * names the handler.
  * @module
  */
 
