@@ -1,4 +1,4 @@
-import { assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
+import { assertEquals, assertInstanceOf, assertNotEquals, assertRejects } from "@std/assert";
 import {
   ActorFailedError,
   ActorSystem,
@@ -19,6 +19,13 @@ import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import "../../support/dirty_buffers.ts";
 
 needs("net");
+
+Deno.test("the addresses of two remote actors differ in their own properties", async () => {
+  await using office = await Office.open();
+  const client = await office.connect();
+  const [one, other] = ["one", "other"].map((name) => ({ ...client.remoteAddr(name, DeskProtocol) }));
+  assertNotEquals(one, other);
+});
 
 Deno.test("send() resolves with the decoded reply", async () => {
   await using office = await Office.open();
