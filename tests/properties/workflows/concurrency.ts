@@ -50,7 +50,6 @@ const PLANS = fc.record({
     }),
   ),
   options: fc.record({
-    strict: fc.boolean(),
     timeout: fc.constantFrom(Infinity, Infinity, 2_000),
     rerun: fc.constantFrom(undefined, "wait", "replace"),
     maxSteps: fc.constantFrom(100, 1),

@@ -64,7 +64,7 @@ export interface Served extends Effect {
   /** Its place among the undone steps. */
   undone?: number;
   undoneAt?: number;
-  /** Whether the timeout has given it up, so that it was undone without a result. */
+  /** Whether the timeout or the return has given it up, so that it was undone without a result. */
   isGivenUp?: boolean;
 }
 
@@ -172,7 +172,6 @@ export class EngineRun {
     this.#entities = await Entities.open(system, { store: process.store });
     this.#entities.host(Ledgers, () => new Ledger({ balances: {} }));
     this.#entities.host(Programs, this.#codeIn(process), {
-      strict: this.#scenario.isStrict || undefined,
       maxSteps: this.#scenario.maxSteps,
       timeout: this.timeoutMs,
       queue: this.#scenario.queued === null ? undefined : { limit: 1 },
@@ -253,8 +252,8 @@ export class EngineRun {
     if (process.isDead) await new Promise(() => {});
     const { id, step: { outcome, books } } = call;
     const served = this.served.get(id);
-    // After the timeout, a step that has failed or was interrupted is not tried again.
-    const isGivenUp = result === undefined && this.timeoutMs < Infinity && (outcome === "flaky" || this.processes > 1);
+    // After the timeout or the return, a step that has failed or was interrupted is not tried again.
+    const isGivenUp = result === undefined && (outcome === "flaky" || this.processes > 1);
     if (isGivenUp && (served === undefined || !hasEffect(call))) return;
     if (served === undefined || !hasEffect(call)) return void this.faults.push(`${id} was undone, but had no effect`);
     served.isGivenUp = isGivenUp;

@@ -40,10 +40,6 @@ export class PlainRun implements Runtime {
   readonly effects: Effect[] = [];
   /** When the first of the rejections that nothing handles happened. */
   unhandledAt = Infinity as number;
-  /** Whether one of them is a bug. */
-  hasUnhandledBug = false;
-  /** Whether a promise that nothing awaits never settles, or may follow a sleep that was dropped at the end. */
-  hasStuckBranch = false;
   /** Whether it depends on the order of things that happen at one instant, so that the engine may differ. */
   isAmbiguous = false;
   /** The time of the cancel or the timeout, if one came while it could still change something. */
@@ -53,7 +49,7 @@ export class PlainRun implements Runtime {
   /** The steps that have not begun. */
   #queued: Command[] = [];
   readonly #inbox: { readonly type: Topic; readonly n: number }[] = [];
-  readonly #unawaited: Set<{ rejectedAt: number; isBug: boolean; isSettled: boolean }> = new Set();
+  readonly #unawaited: Set<{ rejectedAt: number }> = new Set();
   /** The first promise of each chain of `then`. */
   readonly #origins: Map<Promise<unknown>, Promise<unknown>> = new Map();
   /** The first promises of all that a combinator combines, at any depth. */
@@ -92,10 +88,9 @@ export class PlainRun implements Runtime {
   }
 
   unawaited(promise: Promise<unknown>): () => void {
-    const state = { rejectedAt: Infinity, isBug: false, isSettled: false };
+    const state = { rejectedAt: Infinity };
     this.#unawaited.add(state);
-    promise.catch((error) => Object.assign(state, { rejectedAt: this.now, isBug: isBug(error) }))
-      .then(() => state.isSettled = true);
+    promise.catch(() => state.rejectedAt = this.now);
     return () => void this.#unawaited.delete(state);
   }
 
@@ -134,7 +129,6 @@ export class PlainRun implements Runtime {
     const command = { ...Promise.withResolvers(), ...what, dueAt: this.now + ms, isImmediate: ms === 0, takes: true };
     // After the end, only steps go on.
     if (!this.#isOver || what.call !== undefined) this.#open.add(command);
-    else this.#drop(command);
     return command;
   }
 
@@ -159,11 +153,7 @@ export class PlainRun implements Runtime {
       } else this.#cancel();
     }
     await this.#runUntil(Infinity);
-    for (const { rejectedAt, isBug, isSettled } of this.#unawaited) {
-      this.unhandledAt = Math.min(this.unhandledAt, rejectedAt);
-      this.hasUnhandledBug ||= isBug;
-      this.hasStuckBranch ||= !isSettled;
-    }
+    for (const { rejectedAt } of this.#unawaited) this.unhandledAt = Math.min(this.unhandledAt, rejectedAt);
   }
 
   get #running(): Command[] {
@@ -218,15 +208,9 @@ export class PlainRun implements Runtime {
     // Which branch cleans up first is not promised. The engine begins with those that are in a step.
     for (const command of [...this.#open].sort((a, b) => Number(a.call === undefined) - Number(b.call === undefined))) {
       if (isUndone) command.reject(Object.assign(new Error("Cancelled"), { name: "CancelledError" }));
-      if (command.call === undefined || (isUndone && command.dueAt === Infinity)) this.#drop(command);
+      if (command.call === undefined || (isUndone && command.dueAt === Infinity)) this.#open.delete(command);
     }
     if (isUndone) this.#queued = [];
-  }
-
-  #drop(command: Command): void {
-    this.#open.delete(command);
-    const isSleep = command.call === undefined && command.topics === undefined;
-    this.hasStuckBranch ||= isSleep && /"(forget|later)"/.test(JSON.stringify(this.#scenario.program));
   }
 
   async #runUntil(time: number): Promise<void> {

@@ -63,7 +63,6 @@ export interface Scenario {
   /** The kill points, before and after commits, at which the process dies and starts again at once. */
   readonly kills: readonly number[];
   readonly maxSteps: number;
-  readonly isStrict: boolean;
   /** See `MemoryStoreOptions.forgets`. */
   readonly forgets: boolean;
 }
@@ -295,7 +294,6 @@ const ANY = {
   queued: oneOf<Topic[] | null>(null, null, null, null, [], ["a", "b"]),
   kills: fc.array(fc.integer({ min: 1, max: 24 }), { maxLength: 2 }),
   maxSteps: oneOf(100, 100, 100, 100, 1),
-  isStrict: oneOf(false, false, false, true),
   forgets: fc.boolean(),
 };
 

@@ -52,7 +52,7 @@ export const QUEUES: Property = asyncProperty(
           await step("begin", () => void begun.set(key, { group, at }));
           await Promise.all(children.map((group, n) => call(Jobs, `${key}.${n}`, { group, hours, children: [] })));
           await sleep(hours * HOUR);
-        }, { strict: true, queue: { ...queue, group: ({ group }) => group } });
+        }, { queue: { ...queue, group: ({ group }) => group } });
         const until = alarmOf(entities);
         for (; hour < requests.length; hour++) {
           const request = requests[hour]!;

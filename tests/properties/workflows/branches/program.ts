@@ -45,7 +45,6 @@ export interface Scenario {
   readonly program: Program;
   /** If there is one, the first round ends with `again`, and has this in a `finally` around that. */
   readonly aroundAgain: Program | null;
-  readonly strict: boolean | undefined;
   readonly incidents: readonly Incident[];
   /** Whether everything takes whole minutes, so that many things happen at one instant. */
   readonly hasTies: boolean;
@@ -104,14 +103,16 @@ export class Execution {
   readonly #scenario: Scenario;
   readonly #ctx: Context;
   readonly #step: (call: Call) => Promise<unknown>;
+  readonly #onProgress: () => void;
   #points = 0;
   /** A hash of all points so far, with their times and outcomes. */
   #seen = 0;
 
-  constructor(scenario: Scenario, ctx: Context, step: (call: Call) => Promise<unknown>) {
+  constructor(scenario: Scenario, ctx: Context, step: (call: Call) => Promise<unknown>, onProgress: () => void) {
     this.#scenario = scenario;
     this.#ctx = ctx;
     this.#step = step;
+    this.#onProgress = onProgress;
   }
 
   /** The function. Its result is a hash of all that it has seen. */
@@ -130,6 +131,7 @@ export class Execution {
   }
 
   #point(...seen: unknown[]): Point {
+    this.#onProgress();
     const at = Date.now();
     this.#seen = hash(JSON.stringify([this.#seen, at, seen]));
     return { order: this.#points++, at };
@@ -166,15 +168,13 @@ export class Execution {
   async #interpret(program: Program, span: Span): Promise<unknown> {
     const { race, map, shield, sleep, sleepUntil, receive } = this.#ctx;
     const { id, input } = span;
-    const { strict } = this.#scenario;
     switch (program.is) {
       case "step":
         return await this.#step({ step: program, id, input });
       case "sleep":
         return await sleep(msOf(this.#scenario, id, program.minutes));
       case "jitter": {
-        const until = (strict ? new Date().getTime() : Date.now()) +
-          Math.ceil(Math.random() * 60_000 * program.minutes);
+        const until = new Date().getTime() + Math.ceil(Math.random() * 60_000 * program.minutes);
         await sleepUntil(until);
         return until;
       }
@@ -191,16 +191,11 @@ export class Execution {
         const n = Math.floor(Math.random() * program.parts.length);
         return await this.#run(program.parts[n]!, span, n);
       }
-      case "all": {
-        const parts = program.parts.map((part, n) => this.#run(part, span, n));
-        // Other kinds are held for work that nobody awaits. The first law of workflows covers that.
-        if (!strict) await Promise.allSettled(parts);
-        return await Promise.all(parts);
-      }
-      case "forget": {
-        const forgotten = this.#run(program.body, span, 0).catch(String);
-        return strict ? id : await forgotten;
-      }
+      case "all":
+        return await Promise.all(program.parts.map((part, n) => this.#run(part, span, n)));
+      case "forget":
+        this.#run(program.body, span, 0).catch(String);
+        return id;
       case "race":
         return await race(program.parts.map((part, n) => () => this.#branch(part, span, n)));
       case "map":
@@ -270,7 +265,6 @@ const ANY = {
     often(1, programOf(1)),
     often(1, record({ is: oneOf("shield"), body: programOf(1) })),
   ),
-  strict: oneOf(true, true, true, false, undefined),
   incidents: incidentsOf("send", "send", "send", "send", "send", "cancel", "timeout", "pause", "resume", "retry"),
   hasTies: fc.boolean(),
   maxSteps: oneOf(100, 100, 100, 1),

@@ -33,13 +33,15 @@ export class Trial {
   readonly scenario: Scenario;
   status!: WorkflowStatus;
   result: number | undefined;
-  /** The last execution of each round. */
+  /** Of each round, the execution that has run last. The original outlives a copy that looks for a missing await. */
   readonly rounds: Execution[] = [];
   readonly served: Map<string, Served> = new Map();
   /** The numbers of the messages that `send` has accepted. */
   readonly accepted: number[] = [];
   /** When a cancel was accepted. */
   cancelledAt = Infinity as number;
+  /** Whether it was held for a dropped step. The calls that the code has made beside that step were not stored. */
+  wasHeld = false;
   readonly timeoutMs: number;
   /** Whether steps may be interrupted, so that the engine cannot know which of them have begun. */
   readonly isInterrupted: boolean;
@@ -94,6 +96,7 @@ export class Trial {
     this.#request((entities) => entities.at(Programs, "a").resume());
     await this.#runUntil(this.#clock.now() + 86_400_000);
     this.#killAt = undefined;
+    await this.#cancelIfHeld();
     const { points } = this;
     const program = this.#entities.at(Programs, "a");
     this.status = await program.status();
@@ -101,6 +104,16 @@ export class Trial {
     if (this.#requests.size > 0) this.faults.push("A request has no answer");
     this.#process.kill();
     this.points = points;
+  }
+
+  /** Code that forgets a part may be held for dropping its step. A cancel must then end the workflow. */
+  async #cancelIfHeld(): Promise<void> {
+    const { kind, error } = await this.#entities.at(Programs, "a").status();
+    if (kind !== "held" || !JSON.stringify(this.scenario).includes('"forget"')) return;
+    if (!error!.startsWith("its code has ended without awaiting the part")) return;
+    this.wasHeld = true;
+    this.#request((entities) => this.#cancel(entities));
+    await this.#runUntil(this.#clock.now() + 86_400_000);
   }
 
   /** Advances the time, and replaces a killed process after the downtime. */
@@ -121,13 +134,14 @@ export class Trial {
     const { scenario } = this;
     this.#entities = await Entities.open(system, { store: process.store });
     this.#entities.host(Programs, (round, ctx) => {
-      this.rounds[round] = new Execution(scenario, ctx, (call) => this.#step(call, ctx, process));
-      return this.rounds[round].main(round);
-    }, { strict: scenario.strict, maxSteps: scenario.maxSteps, timeout: this.timeoutMs });
+      const step = (call: Call) => this.#step(call, ctx, process);
+      const execution: Execution = new Execution(scenario, ctx, step, () => this.rounds[round] = execution);
+      return execution.main(round);
+    }, { maxSteps: scenario.maxSteps, timeout: this.timeoutMs });
     this.#entities.host(Children, async (call, ctx) => {
       await ctx.sleep(msOf(scenario, call.id, call.step.minutes % 2));
       return await this.#step(call, ctx, process);
-    }, { strict: scenario.strict });
+    });
     for (const request of this.#requests) this.#request(request);
   }
 

@@ -216,18 +216,13 @@ function* timeoutsHold(facts: Facts): Faults {
 }
 
 /**
- * Whether a workflow has begun a step that always fails in a `finally`, after it was stopped. In a kind that is not
- * strict, no timeout ends its retries: programs rely on clean-up that succeeds in the end. In a strict kind, only
- * the kind's own timeout cuts a shield short, and not that of a caller.
+ * Whether a workflow has begun a step that always fails in a `finally`, after it was stopped. Only the kind's own
+ * timeout cuts a shield short, and not that of a caller.
  */
 function cleansUpInVain(facts: Facts, { key, kind }: Row): boolean {
-  const { isStrict, timeoutMinutes } = facts.play.scene.kinds[kind];
+  const { timeoutMinutes } = facts.play.scene.kinds[kind];
   const isInVain = (attempt: Attempt) => attempt.key === key && attempt.isCleanUp && attempt.step.outcome === "failing";
-  if (isStrict) return timeoutMinutes === null && facts.attempts.some(isInVain);
-  return facts.sights.some(({ row, begun }) =>
-    row.key === key && !facts.isStillAtWork(row) &&
-    begun.some((attempt) => isInVain(attempt) && facts.isFirst(attempt))
-  );
+  return timeoutMinutes === null && facts.attempts.some(isInVain);
 }
 
 function* queuesHold(facts: Facts): Faults {

@@ -48,8 +48,6 @@ export interface KindRules {
   readonly queue: QueueRules | null;
   readonly idleTimeout: number;
   readonly keepMinutes: number | null;
-  /** The code of a strict kind uses `race` of the context, and cleans up within a `shield`. */
-  readonly isStrict: boolean;
   readonly rerun: "skip" | "wait" | "replace" | null;
   readonly delayMinutes: number | null;
 }
@@ -176,7 +174,6 @@ function scenesOf(
     timeoutMinutes: oneOf(null, null, null, 4, 9, 20),
     queue,
     idleTimeout: oneOf(120_000, 120_000, 10),
-    isStrict: fc.boolean(),
     ...options,
   });
   const starts = fc.array(record({ after: oneOf(0), request: start }), { minLength: 1, maxLength: 3 });

@@ -12,7 +12,7 @@ import { durationOf, MINUTE } from "../program.ts";
 import { type Action, type Job, type KindName, KINDS, type Scene, type Step } from "./scene.ts";
 
 type Note = Message<string> & { readonly type: "note" };
-type Context = WorkflowContext<Job, Note> & { readonly isStrict: boolean };
+type Context = WorkflowContext<Job, Note>;
 
 export const WORKFLOWS: Readonly<Record<KindName, Workflow<Job, string, Note>>> = {
   order: workflow<Job, string, Note>("order"),
@@ -105,9 +105,8 @@ export class Service {
     this.running = new Set();
     entities.host(Ledgers, () => new Ledger({ count: 0 }));
     for (const kind of KINDS) {
-      const { timeoutMinutes, queue, idleTimeout, keepMinutes, isStrict, rerun, delayMinutes } = this.#kinds[kind];
-      entities.host(WORKFLOWS[kind], (job, ctx) => this.#run(job, { ...ctx, isStrict }, process), {
-        ...isStrict && { strict: true },
+      const { timeoutMinutes, queue, idleTimeout, keepMinutes, rerun, delayMinutes } = this.#kinds[kind];
+      entities.host(WORKFLOWS[kind], (job, ctx) => this.#run(job, ctx, process), {
         idleTimeout,
         rerun: rerun ?? undefined,
         delay: delayMinutes === null ? undefined : delayMinutes * MINUTE,
@@ -151,7 +150,6 @@ export class Service {
       case "all":
         return await Promise.all(action.parts.map(act));
       case "race":
-        if (!ctx.isStrict) return await Promise.race(action.parts.map(act));
         return await ctx.race(
           action.parts.map((part, n) => () => (this.racing.add(`${key} ${name}.${n}`), act(part, n))),
         );
@@ -161,8 +159,7 @@ export class Service {
         try {
           return await act(action.body, 0);
         } finally {
-          const cleanUp = () => this.#step({ key, name, step: action.cleanUp, isCleanUp: true }, ctx, process);
-          await (ctx.isStrict ? ctx.shield(cleanUp) : cleanUp());
+          await ctx.shield(() => this.#step({ key, name, step: action.cleanUp, isCleanUp: true }, ctx, process));
         }
       case "call":
       case "start": {
