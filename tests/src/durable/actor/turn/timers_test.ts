@@ -96,7 +96,7 @@ Deno.test("a rejected timer is reported once, also when it runs ahead of a messa
   );
 });
 
-Deno.test("timer failures go to a reader of entities.events instead of onUnobservedFailure", async () => {
+Deno.test("timer failures go to a reader of entities.events and to onUnobservedFailure", async () => {
   await using process = await Process.start(new AuditedStore());
   const events = process.record();
   await process.act("a", (ctx) => ctx.runLater(10, note("bug")));
@@ -105,7 +105,7 @@ Deno.test("timer failures go to a reader of entities.events instead of onUnobser
   const { error } = events[0] as { error: Error };
   assertEquals(events, [{ kind: "delivery-failed", ...about, error }] as never);
   assertEquals([error.constructor, error.message, error.cause, { ...error }], [Error, "A bug", undefined, {}]);
-  assertEquals(process.failures, []);
+  assertEquals(process.failures.length, 1);
 });
 
 Deno.test("a failed store scan for timers or tells is reported and loses none", async () => {
