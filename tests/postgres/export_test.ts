@@ -142,7 +142,7 @@ Deno.test("An imported projection starts over, and the events of a deleted actor
       `${other},"event":"e","seq":1,"at":0,"version":0,"data":{}}`,
     ];
     const edited = [
-      lines.replace(/"version":2.*/, '"version":1}').replaceAll(/,"order":\d+/g, "").trimEnd(),
+      lines.replace(/"version":\d+.*/, '"version":1}').replaceAll(/,"order":\d+/g, "").trimEnd(),
       ...more,
       '{"end":true}',
     ];

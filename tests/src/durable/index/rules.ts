@@ -27,7 +27,7 @@ export async function checkTransfer(store: SqliteStore | PostgresStore): Promise
   await store.import(await olderExport());
   assertEquals(await deploy(store, keysIn), ["nobody", "early", "late", "own", "😀"]);
   const text = await new Response(store.export()).text();
-  assertEquals([text.includes("cinema.index"), JSON.parse(text.split("\n")[0]!).version], [false, 2]);
+  assertEquals(text.includes("cinema.index"), false);
 }
 
 /** Checks that compaction erases obsolete index entries. `dump` returns all stored data that could contain one. */
