@@ -4,7 +4,7 @@ import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
 
 const WAYS = ["passed on", "own refusal", "own error", "cancelled", "caught", "never awaited"];
-const STRICT_WAYS = ["bug in a loser", "bug beside a loser", "bug at the side", "loose end", "loose shield"];
+const TOUR_WAYS = ["bug in a loser", "bug beside a loser", "bug at the side", "loose end", "loose shield"];
 const Trips = workflow<string>("trip");
 const Tours = workflow<string>("tour");
 
@@ -33,9 +33,9 @@ entities.host(Tours, async (way, { map, race, shield, sleep, step }) => {
       await sleep(60_000).finally(() => way === "bug in a loser" && bug());
     });
   await race([loser, () => sleep(20)]);
-}, { strict: true });
+});
 
-const ways = [...WAYS, ...STRICT_WAYS];
+const ways = [...WAYS, ...TOUR_WAYS];
 const at = (way: string) => entities.at(WAYS.includes(way) ? Trips : Tours, way);
 await Promise.all(ways.map((way) => at(way).start(way)));
 const kinds: string[] = [];

@@ -214,7 +214,7 @@ export class EngineRun {
       const inner = { ...call, step: { ...call.step, depth: depth - 1 } };
       return ctx.call(Children, `${depth} ${call.id}`, inner, { ...undo });
     }
-    return ctx.step<string, number>(call.name, (ctx) => this.#serve(call, ctx, process), {
+    return ctx.step<string>(call.name, (ctx) => this.#serve(call, ctx, process), {
       timeout: Infinity,
       tries: outcome === "lost" ? 1 : Infinity,
       ...undo,

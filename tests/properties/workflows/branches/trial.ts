@@ -167,7 +167,7 @@ export class Trial {
     const undo = step.hasUndo && { undo: (result: unknown) => this.#undo(id, result, process) };
     if (step.isCalled) return ctx.call(Children, id, { ...call, step: { ...step, isCalled: false } }, { ...undo });
     // Steps share their names, as those of a helper do.
-    return ctx.step<string, number, boolean>("serve", (ctx) => this.#serve(call, ctx, process), {
+    return ctx.step<string>("serve", (ctx) => this.#serve(call, ctx, process), {
       timeout: Infinity,
       tries: step.outcome === "lost" ? 1 : Infinity,
       abortOnCancel: step.abortOnCancel,

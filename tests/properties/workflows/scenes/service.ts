@@ -176,7 +176,7 @@ export class Service {
 
   #step(task: Task, ctx: Context, process: KillableProcess): Promise<string> {
     const { key, name, step: { outcome, undo, abortOnCancel } } = task;
-    return ctx.step<string, number, boolean>(name, async (ctx) => {
+    return ctx.step<string>(name, async (ctx) => {
       await this.#attempt({ ...task, isUndo: false, idempotencyKey: ctx.idempotencyKey }, ctx, process);
       if (outcome === "refused") throw new Rejection("The service refuses");
       if (outcome === "ok" || (outcome === "flaky" && ctx.attempt > 2)) return resultOf(key, name);

@@ -100,7 +100,7 @@ export function host(entities: Entities, steps: string[] = []): void {
   entities.host(Logs, () => new Log());
   entities.host(Jobs, async (input, { key, step, receive, sleep, show }) => {
     const place = key as Place;
-    const value = await step<unknown, 1>("make", async ({ output }) => {
+    const value = await step<unknown>("make", async ({ output }) => {
       steps.push(key);
       if (place === "refusal") throw new Closed("Closed", everything());
       if (place === "field") throw new Closed("Closed", 0);

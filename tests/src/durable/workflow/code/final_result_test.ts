@@ -1,12 +1,10 @@
-// In a strict kind, nothing takes a result back.
+// Nothing takes a result back.
 
 import { assertEquals, assertObjectMatch } from "@std/assert";
 import { test } from "../../../../support/pure.ts";
 import { at, type Code, hang, Jobs, live } from "../jobs.ts";
 
-const options = { strict: true };
-
-test("terminate ends what strict code has left running, and the result stands", async () => {
+test("terminate ends what code has left running, and the result stands", async () => {
   const code: Code = async (input, { call, shield, step }) => {
     if (input === "child") return await step("wait", hang);
     shield(() => call(Jobs, "child", "child"));
@@ -21,10 +19,10 @@ test("terminate ends what strict code has left running, and the result stands", 
     assertObjectMatch(await job.status(), { kind: "done", isTerminated: true });
     assertObjectMatch(await at(entities, "child").status(), { kind: "undone", isTerminated: true });
     assertEquals(await job.result(), "result");
-  }, { options });
+  });
 });
 
-test("a cancel ends strict code that is held after its return, and undoes nothing", async () => {
+test("a cancel ends code that is held after its return, and undoes nothing", async () => {
   for (const fault of ["bug", "step"]) {
     const undone: string[] = [];
     const code: Code = async (_, { shield, sleep, step }) => {
@@ -43,6 +41,6 @@ test("a cancel ends strict code that is held after its return, and undoes nothin
       assertEquals([(await job.status()).kind, await job.cancel()], ["held", false]);
       await clock.advance(1_000);
       assertEquals([(await job.status()).kind, await job.result(), undone], ["done", "result", []]);
-    }, { options });
+    });
   }
 });

@@ -1,4 +1,4 @@
-// Strict code that meets again(), a deployment, or state outside its function.
+// Code that meets again(), a deployment, or state outside its function.
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { UnobservedFailure } from "../../../../../mod.ts";
@@ -10,8 +10,6 @@ import { type Code, live } from "../jobs.ts";
 
 const DAY = 86_400_000;
 const NOTE = { type: "note", text: "hello" } as const;
-const options = { strict: true };
-
 test("a call that is refused after again() is reported with the advice to move again()", async () => {
   const failures: UnobservedFailure[] = [];
   const code: Code = async (round, { step, again }) => {
@@ -21,14 +19,14 @@ test("a call that is refused after again() is reported with the advice to move a
       await step("suspend", () => {});
     }
   };
-  await live(code, (job, clock) => job.start(0).then(() => clock.advance(10)), { options, failures });
+  await live(code, (job, clock) => job.start(0).then(() => clock.advance(10)), { failures });
   assertEquals(failures.length, 1);
   assertStringIncludes(`${failures[0]!.error}`, "Call again() after the try");
 });
 
 test("a message finds a receive that a deployment has added to a pending race", async () => {
   for (const forgets of [true, false]) {
-    const world = { store: new AuditedStore({ forgets }), clock: new ManualClock(), options };
+    const world = { store: new AuditedStore({ forgets }), clock: new ManualClock() };
     const before: Code = (_, { race, sleep }) => race([() => sleep(DAY)]);
     const after: Code = (_, { race, sleep, receive }) => race([() => sleep(DAY), () => receive("note")]);
     await live(before, (job, clock) => job.start(1).then(() => clock.advance(10)), world);
@@ -47,7 +45,7 @@ test("unreceived messages do not each trigger a workflow replay", async () => {
     await job.start(1);
     for (let n = 0; n < 10; n++) await clock.advance(10).then(() => job.send(NOTE));
     assertEquals(replays, 2);
-  }, { options, store: new MemoryStore({ forgets: false }) });
+  }, { store: new MemoryStore({ forgets: false }) });
 });
 
 test("code that depends on state outside its function is held with an error that names that cause", async () => {
@@ -56,7 +54,7 @@ test("code that depends on state outside its function is held with an error that
     await job.start(1);
     await clock.advance(10);
     assertStringIncludes((await job.status()).error!, "at module level");
-  }, { options });
+  });
 });
 
 test("race() reports a losing branch only if it awaits a helper that was started outside the race", async () => {
@@ -73,7 +71,7 @@ test("race() reports a losing branch only if it awaits a helper that was started
       await ctx.race([() => 1, () => 2]);
       await ctx.race([make(ctx), () => ctx.sleep(1)]);
     };
-    await live(code, (job, clock) => job.start(1).then(() => clock.advance(100)), { options, failures });
+    await live(code, (job, clock) => job.start(1).then(() => clock.advance(100)), { failures });
     assertEquals(failures.filter(({ error }) => `${error}`.includes("made outside it")).length, reports, `${make}`);
   }
 });

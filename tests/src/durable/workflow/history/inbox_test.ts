@@ -1,4 +1,4 @@
-// Messages that reach a strict workflow during a pause.
+// Messages that reach a workflow during a pause.
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
@@ -7,8 +7,6 @@ import { type Code, live } from "../jobs.ts";
 
 const DAY = 86_400_000;
 const NOTE = { type: "note", text: "hello" } as const;
-const options = { strict: true };
-
 test("after a pause, a late message loses a race to a sleep, unless a step follows the sleep in its branch", async () => {
   for (const place of ["after the race", "within the race", "nowhere"]) {
     const code: Code = async (_, { race, receive, sleep, step }) => {
@@ -28,7 +26,7 @@ test("after a pause, a late message loses a race to a sleep, unless a step follo
       await job.send(NOTE);
       await job.resume();
       assertEquals(await job.result(), place === "within the race" ? NOTE : "expired");
-    }, { options });
+    });
   }
 });
 
@@ -44,7 +42,7 @@ test("a timeout during a pause refuses later messages, and those that were waiti
     await job.resume();
     await assertRejects(() => job.result(), Rejection, "timed out");
     await assertRejects(() => job.send(NOTE), Rejection, "The workflow has ended");
-  }, { options: { ...options, timeout: DAY }, failures });
+  }, { options: { timeout: DAY }, failures });
   assertEquals(failures.length, 1);
   assertStringIncludes(`${failures[0]!.error}`, "without receiving this message");
 });

@@ -6,7 +6,7 @@ import { Entities, SqliteStore, type WorkflowRef } from "@cinema/cinema/durable"
 import { ManualClock } from "@cinema/cinema/testing";
 import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
-import { Delayed, type Effects, hostStories, Queued, START, Stories } from "../fixtures/lenient.ts";
+import { Declared, Delayed, type Effects, hostStories, Queued, START, Stories } from "../fixtures/lenient.ts";
 
 needs("read", "write");
 
@@ -79,6 +79,16 @@ Deno.test("stored lenient runs end as they would have, also those that were queu
     assertEquals(outcomes, OUTCOMES);
     assertEquals(await outcomeOf(Queued, "waiting"), "done with undefined: a, b");
     assertEquals(await outcomeOf(Delayed, "delayed"), "done with undefined: a, b");
+  }));
+
+Deno.test("stored strict runs stay strict, and one that has its result is not held for the work that it loses", () =>
+  withFixture("lenient", async ({ entities, outcomeOf }) => {
+    await entities.at(Declared, "running").cancel();
+    await go(entities.at(Declared, "returned"));
+    assertEquals(
+      { cancelled: await outcomeOf(Declared, "running"), returned: await outcomeOf(Declared, "returned") },
+      { cancelled: "undone: no steps", returned: "done with early: c, a" },
+    );
   }));
 
 Deno.test("the next round, the next run, a child and a fork of a lenient run are strict", () =>

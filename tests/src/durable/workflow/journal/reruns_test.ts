@@ -307,7 +307,7 @@ test("with rerun: send, rerun() redelivers the failed run's messages while its h
     assertEquals(await job.result(), "abc");
     await clock.advance(31 * 86_400_000);
     await assertRejects(() => old.rerun(), Rejection, "no longer has the messages");
-  }, { options: { rerun: "send", delay: 300, strict: true } });
+  }, { options: { rerun: "send", delay: 300 } });
 });
 
 test("stored starts and messages wait at a full inbox without loading the workflow again", async () => {
@@ -328,22 +328,20 @@ test("stored starts and messages wait at a full inbox without loading the workfl
 });
 
 test("failure handling in shield() runs even after the workflow has timed out", async () => {
-  for (const strict of [undefined, true]) {
-    let marks = 0;
-    await live(async (_, { step, shield }) => {
-      try {
-        await step("send", () => Promise.reject(new Error("down")));
-      } catch (error) {
-        await shield(() => step("mark as failed", () => ++marks));
-        throw error;
-      }
-    }, async (job, clock) => {
-      await job.start(1);
-      await clock.advance(5_000);
-      assertStringIncludes(JSON.stringify(await job.history()), "down");
-    }, { options: { timeout: 300, strict } });
-    assertEquals(marks, 1);
-  }
+  let marks = 0;
+  await live(async (_, { step, shield }) => {
+    try {
+      await step("send", () => Promise.reject(new Error("down")));
+    } catch (error) {
+      await shield(() => step("mark as failed", () => ++marks));
+      throw error;
+    }
+  }, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(5_000);
+    assertStringIncludes(JSON.stringify(await job.history()), "down");
+  }, { options: { timeout: 300 } });
+  assertEquals(marks, 1);
 });
 
 /** Code that passes batches of at most `size` notes to `mail`. */
@@ -356,15 +354,13 @@ function digest(size: number, mail: (texts: string) => unknown): Code {
 }
 
 test("with rerun: send, inputs left over from a full batch are delayed from their own start times", async () => {
-  for (const strict of [undefined, true]) {
-    const world = newWorld();
-    const mails: string[] = [];
-    await live(digest(2, (texts) => mails.push(`${texts} at ${world.clock.now()}`)), async (job, clock) => {
-      for (const text of "abcde") await job.start(note(text)).then(() => clock.advance(10));
-      await clock.advance(5_000);
-      assertEquals(mails, ["ab at 1000", "cd at 1020", "e at 1040"]);
-    }, { ...world, options: { rerun: "send", delay: 1_000, strict } });
-  }
+  const world = newWorld();
+  const mails: string[] = [];
+  await live(digest(2, (texts) => mails.push(`${texts} at ${world.clock.now()}`)), async (job, clock) => {
+    for (const text of "abcde") await job.start(note(text)).then(() => clock.advance(10));
+    await clock.advance(5_000);
+    assertEquals(mails, ["ab at 1000", "cd at 1020", "e at 1040"]);
+  }, { ...world, options: { rerun: "send", delay: 1_000 } });
 });
 
 test("a batch collected under rerun: send runs whole after a deployment changes the policy", async () => {
@@ -392,7 +388,7 @@ test("a batch passed to a separate job survives that job's failure, later input 
         let texts = (first as Note).text;
         for (let next; (next = await receive("note", { timeout: 0 }));) texts += next.text;
         await start(Mails, crypto.randomUUID(), texts);
-      }, { rerun: "send", delay: 60_000, strict: true });
+      }, { rerun: "send", delay: 60_000 });
       for (const batch of ["ab", "c"]) {
         for (const text of batch) await entities.at(Jobs, "a", { idempotencyKey: text }).start(note(text));
         await at(entities, "a").result();
@@ -413,7 +409,7 @@ test("a job whose last act starts its own key is not undone, wherever the proces
       entities.host(Jobs, async (month, { step, start }) => {
         await step("charge", () => void effects.add(`charge ${month}`), { undo: () => void effects.add("refund") });
         if (month === 1) await start(Jobs, "a", 2);
-      }, { strict: true, rerun: "replace" });
+      }, { rerun: "replace" });
       await entities.at(Jobs, "a", { idempotencyKey: "first" }).start(1);
       await alarmOf(entities)(1);
     },

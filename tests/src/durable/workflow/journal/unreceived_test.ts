@@ -61,22 +61,20 @@ test("again() keeps the inbox, and reports nothing", async () => {
 
 test("a message that missed its receive() deadline is reported when the workflow ends", async () => {
   const code: Code = async (_, { receive }) => (await receive("note", { timeout: 10 }))?.text ?? "none";
-  for (const strict of [true, undefined]) {
-    const failures: UnobservedFailure[] = [];
-    await live(code, async (job, clock) => {
-      await job.start(1);
-      await clock.settle();
-      await job.pause();
-      await clock.advance(20);
-      await job.send(NOTE);
-      await job.resume();
-      await clock.settle();
-      assertEquals([await job.result(), textsOf(failures)], ["none", [LOST]]);
-    }, { failures, options: { strict } });
-  }
+  const failures: UnobservedFailure[] = [];
+  await live(code, async (job, clock) => {
+    await job.start(1);
+    await clock.settle();
+    await job.pause();
+    await clock.advance(20);
+    await job.send(NOTE);
+    await job.resume();
+    await clock.settle();
+    assertEquals([await job.result(), textsOf(failures)], ["none", [LOST]]);
+  }, { failures });
 });
 
-test("a strict workflow receives a message that arrives between its last empty poll and its return", async () => {
+test("a workflow receives a message that arrives between its last empty poll and its return", async () => {
   const polls: Code[] = [
     (_, { receive }) => receive("note", { timeout: 0 }),
     (_, { race, receive, sleep }) => race([() => receive("note"), () => sleep(0)]),
@@ -92,7 +90,7 @@ test("a strict workflow receives a message that arrives between its last empty p
         await clock.advance(10);
         assertEquals(await job.result(), isAccepted ? NOTE : undefined);
         accepted += Number(isAccepted);
-      }, { options: { strict: true } });
+      });
     }
     assertEquals(accepted > 0, true);
   }
