@@ -58,15 +58,16 @@ Deno.test("tells that keep being dropped are reported once a second, and the res
   assertEquals(drops(stage), ["/a 1 closed", "/a 10 closed", "/a 10 closed", "/a 4 closed"]);
 });
 
-Deno.test("a program that reads the events gets no report of a dropped tell, even after the shutdown", async () => {
+Deno.test("a program that reads the events still gets the reports of dropped tells", async () => {
   await using stage = new Stage();
   recordEvents(stage.system);
   const addr = await stage.spawn("a");
   addr.trySend(nothing);
+  await stage.system.stop(addr);
   await stage.system.shutdown();
   await addr.doSend(nothing);
   await stage.clock.settle();
-  assertEquals(stage.unobserved, []);
+  assertEquals(drops(stage), ["/a 1 stopped", "/a 1 closed"]);
 });
 
 Deno.test("the default logger summarizes the tells that many actors have dropped", async () => {

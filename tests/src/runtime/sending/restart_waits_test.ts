@@ -695,6 +695,27 @@ test("asks that hold up no group restart are answered after it", async () => {
   assertEquals(family.results, Array(2).fill("connection answered"));
 });
 
+test("a group restart does not fail the ask of an outsider that a member waits for", async () => {
+  await using family = await failingGroup();
+  family.addrs.set("outsider", await family.spawn("outsider"));
+  await family.run("outsider", () => askOf(family, "connection"));
+  await family.run("worker", () => Promise.race([askOf(family, "outsider"), family.pause(50)]));
+  await family.clock.advance(100);
+  assertEquals(family.results, ["connection answered", "outsider answered"]);
+});
+
+test("a member that starts may ask a younger sibling without awaiting the reply", async () => {
+  await using family = new Family();
+  const started = (ctx: Context<Do>) => {
+    if (ctx.restarts > 0) askOf(family, "younger");
+    return ctx.restarts > 0 ? ctx.sleep(20) : undefined;
+  };
+  await family.start({ older: { strategy, script: { started } }, younger: { strategy } }, { children: "one-for-all" });
+  await family.run("younger", boom);
+  await family.clock.advance(100);
+  assertEquals(family.results, ["younger answered"]);
+});
+
 for (const way of ["stop", "drain", "closed"]) {
   test(`a handler that awaits its child's end by ${way} releases the child's tells to it`, async () => {
     await using family = new Family();
