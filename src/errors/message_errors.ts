@@ -125,7 +125,7 @@ export class MailboxClosedError extends MessageError {
 }
 
 /**
- * Thrown when the mailbox is full and `maxWaiting` senders are already waiting. The message was not accepted and will
+ * Thrown when the mailbox is full and too many senders are already waiting. The message was not accepted and will
  * not be handled.
  *
  * @example
