@@ -82,12 +82,13 @@ Deno.test("stored lenient runs end as they would have, also those that were queu
   }));
 
 Deno.test("stored strict runs stay strict, and one that has its result is not held for the work that it loses", () =>
-  withFixture("lenient", async ({ entities, outcomeOf }) => {
+  withFixture("lenient", async ({ entities, clock, outcomeOf }) => {
     await entities.at(Declared, "running").cancel();
+    await clock.advance(1_000);
     await go(entities.at(Declared, "returned"));
     assertEquals(
       { cancelled: await outcomeOf(Declared, "running"), returned: await outcomeOf(Declared, "returned") },
-      { cancelled: "undone: no steps", returned: "done with early: c, a" },
+      { cancelled: "undone: no steps", returned: "done with early: a, c" },
     );
   }));
 
