@@ -1,3 +1,4 @@
+import { cycles } from "./cycles/checker.ts";
 import { durableActors } from "./durable_actors/checker.ts";
 import { ends } from "./ends/checker.ts";
 import { local } from "./local/checker.ts";
@@ -15,6 +16,7 @@ import { workflows } from "./workflows/checker.ts";
 export const CHECKERS: readonly Checker[] = [
   local,
   messages,
+  cycles,
   resends,
   ends,
   members,

@@ -56,6 +56,14 @@ const ACTORS: Row[] = [
     laws: ["local: an accepted message is handled", "local: a lost tell is reported", "messages: connections hold"],
   },
   {
+    says: "A cycle of awaited tells never hangs",
+    laws: ["local: a cycle of tells moves", "cycles: a cycle of tells moves"],
+  },
+  {
+    says: "An awaited burst waits for space",
+    laws: ["cycles: an awaited tell is not refused"],
+  },
+  {
     says: "Every ask settles within its timeout",
     laws: [
       "local: every send settles",

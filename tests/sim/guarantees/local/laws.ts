@@ -13,6 +13,7 @@ export const LAWS = {
   "order": "The messages of one sender are handled in the order in which it sent them.",
   "at most once": "No message is handled twice, not even one whose handler has failed.",
   "an accepted message is handled": "An actor that lives and is idle has handled all that it has accepted.",
+  "a cycle of tells moves": "Handlers do not keep waiting for each other's mailboxes.",
   "a lost tell is reported": "A tell that was sent and not handled is one dead letter.",
   "not-delivered is true": "A message that was refused is never handled.",
   "handled is true": "A message whose outcome says so has been handled.",
@@ -42,6 +43,7 @@ export type LocalHistory = History<Law, keyof typeof EXCUSES>;
 
 const ASK_TIMEOUT_MS = 5_000;
 const STOP_TIMEOUT_MS = 5_000;
+const CYCLE_STUCK_MS = 35_000;
 
 /** The results after which a message may be handled. */
 const NOT_REFUSED = ["sent", "handled", "unknown", "cancelled", "pipe failed"];
@@ -136,6 +138,7 @@ export class Judge {
   /** After a long quiet time, an idle actor has handled all that it has accepted, and has all its notices. */
   sceneRests(lives: readonly Life[], receipts: readonly Receipt[]): void {
     const living = lives.filter(({ hasEnded }) => !hasEnded);
+    this.#judgeCycles(receipts);
     // An actor that hangs is not idle, and a `started` hook that hangs holds up the restart of its whole group.
     if (living.some((life) => [...life.turns].some((turn) => this.#isAwaited(turn)))) return;
     for (const life of living) {
@@ -161,6 +164,21 @@ export class Judge {
     }
     for (const instance of lives.flatMap(({ instances }) => instances)) this.#judgeHooks(instance);
     for (const receipt of receipts) this.#judgeReceipt(receipt);
+  }
+
+  /** No handlers have awaited tells to each other for longer than a cycle at its ceiling may stand still. */
+  #judgeCycles(receipts: readonly Receipt[]): void {
+    const awaited = receipts.filter(({ job, from }) => from !== undefined && job.way === "tell" && job.isAwaited);
+    if (awaited.length > 0) this.#history.cover("a cycle of tells moves");
+    let stuck = awaited.filter(({ from, job, result, sentAt }) =>
+      result === undefined && job.timeout === undefined && sentAt < this.#history.now() - CYCLE_STUCK_MS &&
+      [...from!.turns].every((turn) => turn.beganAt <= sentAt && !this.mayBeAbandoned(turn))
+    );
+    // Only the tells that lead into a cycle survive this many rounds.
+    for (const _ of receipts.filter(({ result }) => result === undefined)) {
+      stuck = stuck.filter(({ to }) => stuck.some(({ from }) => from === to));
+    }
+    for (const { id, to, from } of stuck) this.violate("a cycle of tells moves", to, `keeps #${id} waiting`, from);
   }
 
   /** Whether the runtime may still wait for a turn. In a drain, each turn can have a timeout of its own. */
