@@ -7,8 +7,9 @@ import type { ActorRef, SendResult } from "../../addr.ts";
 import type { AnyMessage } from "../../message.ts";
 import { PoolAddr } from "./pool_addr.ts";
 import type { StopReason, Terminated } from "../../watch.ts";
-import { failedActorOf, PendingAsk, type RemoteAskOptions } from "./ask.ts";
+import { failedActorOf, type RemoteAskOptions } from "./ask.ts";
 import { probeOf } from "../reporting/instrument.ts";
+import { RemoteAsk } from "./remote_ask.ts";
 import { cellOf, offer, submit } from "./sending.ts";
 import type { RelayOptions, TellOrigin } from "./waiter.ts";
 
@@ -37,7 +38,7 @@ export function reportToOwnSystem(error: unknown): boolean {
 
 /** The callbacks of a remote ask, which needs no promise in this process. */
 export interface Asker {
-  /** Called when the mailbox has taken the message, and not if it was refused. */
+  /** Called when the mailbox has taken the message, and neither if it was refused nor for a pool. */
   readonly admitted: () => void;
   /** Called with the reply. */
   readonly replied: (value: unknown) => void;
@@ -47,12 +48,18 @@ export interface Asker {
 
 /** An ask that can be cancelled. */
 export interface OpenAsk {
+  /** Whether it is known to have settled. */
+  readonly isDone: boolean;
   /** Whether its handler may have started. */
   readonly hasBegun: boolean;
   /** Calls `listener` once the handler has returned a `LateReply` that is still open, which may be at once. */
   whenHeldOpen(listener: () => void): void;
   /** Fails the ask with `reason`. A handler that has not started never will. */
   cancel(reason: unknown): void;
+  /** Takes the ask out of its mailbox, unless its handler has started. Absent if the actor is not local. */
+  withhold?(): void;
+  /** Returns a withheld ask to the end of its mailbox, even if that is full. A stop of the actor does so too. */
+  restore?(): void;
 }
 
 /**
@@ -73,15 +80,22 @@ export function offerTo(
 
 /** Sends an ask with a timeout of `timeoutMs`. */
 export function askActor(ref: ActorRef<AnyMessage>, message: AnyMessage, timeoutMs: number, asker: Asker): OpenAsk {
-  const cell = cellOf(ref);
+  const worker = cellOf(ref) === undefined ? PoolAddr.workerFor(ref, message) : ref;
+  const cell = cellOf(worker);
   if (cell !== undefined) {
-    const asked = new PendingAsk(cell, message, timeoutMs);
+    const asked = new RemoteAsk(cell, message, timeoutMs);
     asked.answerTo(asker.replied, asker.failed);
-    submit(cell, message, asked, undefined, probeOf(cell)?.posted(), asker.admitted);
+    asked.trace = probeOf(cell)?.posted();
+    submit(cell, message, asked, undefined, asked.trace, worker === ref ? asker.admitted : undefined);
     return asked;
   }
   const stop = new AbortController();
   const options: RemoteAskOptions = { timeout: timeoutMs, signal: stop.signal };
-  ref.send(message, options).then(asker.replied, asker.failed);
-  return { hasBegun: true, whenHeldOpen: (listener) => listener(), cancel: (reason) => stop.abort(reason) };
+  worker.send(message, options).then(asker.replied, asker.failed);
+  return {
+    isDone: false,
+    hasBegun: true,
+    whenHeldOpen: (listener) => listener(),
+    cancel: (reason) => stop.abort(reason),
+  };
 }
