@@ -3,6 +3,7 @@
  * @module
  */
 
+import { refuseMisplaced } from "../spi.ts";
 import { SUBPROTOCOL } from "./browser/wire.ts";
 import { refusal } from "./failure.ts";
 import type { Gateway } from "./gateway.ts";
@@ -57,6 +58,7 @@ const IDLE_SECONDS = 90;
  * ```
  */
 export function bunHandlers(api: Gateway<unknown>): BunHandlers {
+  refuseMisplaced("bunHandlers()", arguments[1]);
   return {
     async fetch(request, server) {
       server.timeout(request, IDLE_SECONDS);
