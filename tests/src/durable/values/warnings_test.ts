@@ -2,7 +2,7 @@
 // What a durable actor would lose in silence is warned of.
 
 // deno-lint-ignore-file no-explicit-any
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { ActorSystem, registerClass } from "../../../../mod.ts";
 import { TURNS_PER_GETTER_SCAN } from "../../../../src/durable/actor/limits.ts";
 import { Collection, DurableActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
@@ -141,12 +141,12 @@ Deno.test("a getter that a registered class does not store, and a sealed object,
   assertEquals(await logOf([[seal, seal], [seal]], () => ({ limits: { most: 1 } })), [2, 3, 4]);
 });
 
-Deno.test("host() warns about an actor method named state, which shadows the stored state", async () => {
+Deno.test("host() refuses an actor method named state, which shadows the stored state", async () => {
   class Room extends (DurableActor as any) {
     state() {}
   }
   await using system = new ActorSystem();
   await using entities = await Entities.open(system, { store: new MemoryStore() });
-  const warnings = await warningsOf(() => entities.host(entity<any>("room" as never), () => new (Room as any)({})));
-  assertEquals(warnings.map((text) => text.includes("hides the stored state")), [true]);
+  const host = () => entities.host(entity<any>("room" as never), () => new (Room as any)({}));
+  assertThrows(host, TypeError, "hides the stored state");
 });
