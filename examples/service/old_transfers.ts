@@ -6,11 +6,11 @@
  */
 
 import { ask, Rejection } from "@cinema/cinema";
-import type { StrictContext } from "@cinema/cinema/durable";
+import type { WorkflowContext } from "@cinema/cinema/durable";
 import { type Transfer, Wallets } from "./wallets.ts";
 
 /** Version "0" of a transfer. */
-export async function oldTransfer(transfer: Transfer, { sleep, step }: StrictContext<Transfer>): Promise<void> {
+export async function oldTransfer(transfer: Transfer, { sleep, step }: WorkflowContext<Transfer>): Promise<void> {
   const { from, to, cents, delayMs } = transfer;
   if (delayMs > 0) await sleep(delayMs);
   await step("withdraw", ({ at }) => ask(at(Wallets, from)).withdraw({ cents }), {

@@ -11,9 +11,9 @@ import {
   type Entities,
   type Entity,
   entity,
-  type StrictContext,
   type Workflow,
   workflow,
+  type WorkflowContext,
   type WorkflowWithCode,
 } from "@cinema/cinema/durable";
 
@@ -117,7 +117,7 @@ export const Orders: WorkflowWithCode<Order, number> = workflow("order", async (
  * Takes the products from the shelves, charges for them, and returns their price. The undos assume that no step is
  * given up or skipped. Otherwise, [undo only what happened](../guide/workflows/workflows.md#undo-only-what-happened).
  */
-async function takeAndCharge({ customer, items }: Order, { step }: StrictContext<Order>): Promise<number> {
+async function takeAndCharge({ customer, items }: Order, { step }: WorkflowContext<Order>): Promise<number> {
   const cents = Object.entries(items).reduce((sum, [sku, count]) => sum + count * PRICES[sku]!, 0);
   for (const [sku, count] of Object.entries(items)) {
     await step(`take ${sku}`, ({ at }) => ask(at(Shelves, sku)).take({ count }), {
@@ -137,12 +137,12 @@ export function hostShop(entities: Entities, ship: Ship): void {
   entities.host(Shelves, () => new Shelf({ left: 0 }));
   // This step has no undo, which is safe only because the shop never cancels an order and sets no timeout. Otherwise an
   // order could be both refunded and shipped, so this step and the call of `Parcels` would each need an undo.
-  const shipping = (order: Order, { step }: StrictContext<Order>) =>
+  const shipping = (order: Order, { step }: WorkflowContext<Order>) =>
     step("ship", ({ idempotencyKey }) => ship(order, idempotencyKey));
   // The parcel service gets ten requests at a time, from all nodes together, and customers take turns.
   entities.host(workflow(Parcels.name, shipping), { queue: { concurrency: 10, group: ({ customer }) => customer } });
   // Orders that were started by the earlier version of this code ship without a child workflow.
-  const shipsItself = async (order: Order, ctx: StrictContext<Order>) => {
+  const shipsItself = async (order: Order, ctx: WorkflowContext<Order>) => {
     const cents = await takeAndCharge(order, ctx);
     await shipping(order, ctx);
     return cents;

@@ -5,7 +5,7 @@
  */
 
 import { type Message, Rejection } from "@cinema/cinema";
-import { type StrictContext, workflow, type WorkflowWithCode } from "@cinema/cinema/durable";
+import { workflow, type WorkflowContext, type WorkflowWithCode } from "@cinema/cinema/durable";
 
 const DAY_MS = 86_400_000;
 
@@ -22,7 +22,7 @@ export type SendMail = (address: string, text: string, idempotencyKey: string) =
 
 /** Declares the workflow. Its input is the address, and its key is a secret that only the emails contain. */
 export function signUpWorkflow(sendMail: SendMail): WorkflowWithCode<string, string, Click> {
-  return workflow("sign-up", async (address: string, { key, step, receive }: StrictContext<string, Click>) => {
+  return workflow("sign-up", async (address: string, { key, step, receive }: WorkflowContext<string, Click>) => {
     for (const [day, text] of TEXTS.entries()) {
       await step(
         `mail ${day + 1}`,

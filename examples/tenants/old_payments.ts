@@ -6,13 +6,13 @@
  */
 
 import { ask } from "@cinema/cinema";
-import type { Entities, StepContext, StrictContext } from "@cinema/cinema/durable";
+import type { Entities, StepContext, WorkflowContext } from "@cinema/cinema/durable";
 import { Accounts, type Payment } from "./payments.ts";
 
 /** Version "0" of a payment. Its undos assume that the money has moved, so never skip or give up its steps. */
 export async function oldPayment(
   { from, to, cents }: Payment,
-  { step }: StrictContext<Payment>,
+  { step }: WorkflowContext<Payment>,
   entitiesOf: (tenant: string) => Entities,
 ): Promise<void> {
   await step("debit", ({ at }) => ask(at(Accounts, from)).add({ cents: -cents }), {

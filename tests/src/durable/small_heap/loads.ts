@@ -19,8 +19,6 @@ interface Place {
   readonly system: ActorSystem;
   readonly entities: Entities;
   readonly reopen: () => Promise<Entities>;
-  /** Whether the workflows are strict. */
-  readonly strict: boolean;
 }
 type Load = (place: Place, size: number) => Promise<unknown>;
 
@@ -90,14 +88,13 @@ async function turn({ entities, reopen }: Place, act: Act, message?: Fields) {
 
 /** Runs a workflow until it ends or is held. Once it has done `after` steps, calls `interrupt` or else restarts. */
 async function run(
-  { entities, reopen, strict }: Place,
+  { entities, reopen }: Place,
   code: (input: void, ctx: Context) => Promise<void>,
   { after = Infinity, interrupt }: { after?: number; interrupt?: Interrupt | undefined } = {},
 ) {
   const host = (entities: Entities) => {
-    const options = strict ? { strict } : {};
-    entities.host(Jobs, code, options);
-    entities.host(Children, () => Promise.resolve(), options);
+    entities.host(Jobs, code);
+    entities.host(Children, () => Promise.resolve());
     hostThings(entities);
     return entities.at(Jobs, "a");
   };
