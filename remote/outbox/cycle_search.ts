@@ -2,18 +2,20 @@
  * Finds the cycles of tells that pass through other nodes.
  *
  * A mailbox that holds back remote tells while its actor stands still sends a probe to their senders' nodes. There the
- * probe goes to the actors whose handlers wait with such tells, then to the senders that wait for those actors, and so
- * on. A probe that returns has proved a cycle, and the mailbox releases the tells of the channel through which the probe
+ * probe goes to the actors whose handlers wait with such tells, then to those that wait for them with a tell or an ask,
+ * and so on. A probe that returns has proved a cycle, and the mailbox releases the tells of the channel through which the probe
  * has left. In a pipeline no probe returns, so a pipeline keeps its backpressure.
  *
- * Every stalled mailbox sends probes, and each passes on only a probe that outranks all that it has seen since its own.
- * So a mailbox passes on few of them, however many there are. The ranks are random, so each mailbox gets its turn.
+ * Every stalled mailbox sends probes, and an actor passes on only one that outranks those that it has just seen. So an
+ * actor passes on few of them, however many there are. The ranks are random, so each mailbox gets its turn.
  * @module
  */
 
 import {
   type BlockedSender,
   type Cell,
+  type ClockTimer,
+  enveloped,
   Overflow,
   type Random,
   scheduleInBackground,
@@ -38,6 +40,9 @@ const BYTES_PER_TELL = 2_048;
 
 const searches: WeakMap<Cell, CycleSearch> = new WeakMap();
 
+/** The rank of the last probe that has left each actor, and until when it stops lower ones. */
+const lastProbes: WeakMap<Cell, { readonly rank: number; readonly until: number }> = new WeakMap();
+
 /** The server's end of a connection, as a search needs it. */
 export interface ProbeLink<M> {
   readonly random: Random;
@@ -45,14 +50,14 @@ export interface ProbeLink<M> {
   sendProbe(message: M, probe: CycleProbe): void;
 }
 
-/** A tell that has arrived through a connection. */
-interface ArrivedTell {
+/** A message that has arrived through a connection. */
+interface ArrivedMessage {
   readonly window: object;
   readonly envelope: { readonly payload: Uint8Array };
 }
 
-/** Where a remote tell has come from. */
-export class RemoteOrigin<M extends ArrivedTell = ArrivedTell> implements TellOrigin {
+/** Where a remote message has come from. */
+export class RemoteOrigin<M extends ArrivedMessage = ArrivedMessage> implements TellOrigin {
   readonly #link: ProbeLink<M>;
   readonly #message: M;
 
@@ -74,7 +79,7 @@ export class RemoteOrigin<M extends ArrivedTell = ArrivedTell> implements TellOr
     searches.get(tell.to)!.add(tell);
   }
 
-  /** Sends a probe to the node of the tell's sender. */
+  /** Sends a probe to the node of the message's sender. */
   send(probe: CycleProbe): void {
     this.#link.sendProbe(this.#message, probe);
   }
@@ -91,21 +96,45 @@ export function followProbe(probe: CycleProbe, senders: Iterable<BlockedSender |
   for (const origin of onePerChannel(relayed)) origin.send(probe);
   // Iterating over a map also visits entries that are added meanwhile.
   for (const [cell, earlier] of paths) {
-    const search = searches.get(cell);
-    if (search?.receive({ ...probe, path: earlier }) === "ended") continue;
+    if (searches.get(cell)?.hasReturned({ ...probe, path: earlier }) || !outranks(cell, probe.rank)) continue;
     const path = [...earlier, cell.id].slice(0, PATH_MAX);
-    for (const origin of search?.origins ?? []) origin.send({ ...probe, path });
-    for (const sender of localSendersOf(cell)) if (!paths.has(sender)) paths.set(sender, path);
+    const { local, remote } = waitingFor(cell);
+    for (const origin of remote) origin.send({ ...probe, path });
+    for (const sender of local) if (!paths.has(sender)) paths.set(sender, path);
   }
 }
 
-/** The actors of this thread whose current handlers wait for room in the mailbox of `cell`. */
-function localSendersOf(cell: Cell): Cell[] {
-  const senders = new Set<Cell>();
-  for (let waiter = cell.mailbox.senderQueueIfAny?.first; waiter !== undefined; waiter = waiter.next) {
-    if (waiter.from?.isBusy && !waiter.isDone) senders.add(waiter.from);
+/** Whether a probe of this rank may leave an actor. */
+function outranks(cell: Cell, rank: number): boolean {
+  const last = lastProbes.get(cell);
+  const now = cell.runtime.clock.now();
+  if (last !== undefined && (rank === last.rank || (rank < last.rank && now < last.until))) return false;
+  lastProbes.set(cell, { rank, until: now + PAUSE_MIN_MS });
+  return true;
+}
+
+/** Who waits for room in the mailbox of `cell`, or for its reply: handlers of this thread, and remote senders. */
+function waitingFor(cell: Cell): { local: Cell[]; remote: RemoteOrigin[] } {
+  const { mailbox } = cell;
+  // Only the entries that were read ahead can be listed. The next probe finds the others.
+  mailbox.readAll();
+  const asks = [cell.loop.openAsk, ...mailbox.list().map((entry) => enveloped(entry).ask)];
+  const senders = new Set<Cell | undefined>();
+  const origins: (TellOrigin | undefined)[] = [];
+  for (let waiter = mailbox.senderQueueIfAny?.first; waiter !== undefined; waiter = waiter.next) {
+    if (waiter.isDone) continue;
+    senders.add(waiter.from);
+    origins.push(waiter.origin);
+    asks.push(enveloped(waiter.queued).ask);
   }
-  return [...senders].filter((sender) => waitsOf(sender).some(({ to, isDone }) => to === cell && !isDone));
+  for (const ask of asks) {
+    if (ask?.isDone !== false) continue;
+    senders.add(ask.asker);
+    origins.push(ask.origin);
+  }
+  const isWaiting = (sender: Cell | undefined): sender is Cell =>
+    sender?.isBusy === true && waitsOf(sender).some(({ to, isDone }) => to === cell && !isDone);
+  return { local: [...senders].filter(isWaiting), remote: onePerChannel(origins.filter((it) => it !== undefined)) };
 }
 
 function onePerChannel(origins: readonly TellOrigin[]): RemoteOrigin[] {
@@ -116,39 +145,32 @@ function onePerChannel(origins: readonly TellOrigin[]): RemoteOrigin[] {
 class CycleSearch {
   readonly #cell: Cell;
   readonly #random: Random;
+  readonly #forgetEnd: () => void;
+  #timer: ClockTimer | undefined;
   #tells: Waiter[] = [];
   /** The actor's turn at the last check. */
   #turn: number;
   #pauseMs = PAUSE_MIN_MS;
   /** The id of the probes of that turn, and the channels through which they have left. */
   #sent: { readonly id: number; readonly channels: object[] } | undefined;
-  #highestRank = -1;
 
   constructor(cell: Cell, random: Random) {
     this.#cell = cell;
     this.#random = random;
     this.#turn = cell.mailbox.taken;
+    this.#forgetEnd = cell.onClosed(() => this.#timer?.cancel());
     this.#schedule();
-  }
-
-  /** One origin for each channel that has a waiting tell. */
-  get origins(): RemoteOrigin[] {
-    return onePerChannel(this.#tells.filter(({ isDone }) => !isDone).map(({ origin }) => origin!));
   }
 
   add(tell: Waiter): void {
     this.#tells.push(tell);
   }
 
-  /** Handles a probe that has reached the actor, and decides whether the probe travels on. */
-  receive({ id, rank, via, path }: CycleProbe): "passed" | "ended" {
-    if (id === this.#sent?.id) {
-      if (this.#cell.mailbox.taken === this.#turn) this.#resolve(this.#sent.channels[via], path);
-      return "ended";
-    }
-    if (rank <= this.#highestRank) return "ended";
-    this.#highestRank = rank;
-    return "passed";
+  /** Whether a probe that has reached the actor is its own. If so, the cycle's tells are released. */
+  hasReturned({ id, via, path }: CycleProbe): boolean {
+    if (id !== this.#sent?.id) return false;
+    if (this.#cell.mailbox.taken === this.#turn) this.#resolve(this.#sent.channels[via], path);
+    return true;
   }
 
   #resolve(channel: object | undefined, [first = this.#cell.id, ...others]: readonly string[]): void {
@@ -161,13 +183,16 @@ class CycleSearch {
   }
 
   #schedule(): void {
-    scheduleInBackground(this.#cell.runtime.clock, this.#pauseMs, () => this.#check());
+    this.#timer = scheduleInBackground(this.#cell.runtime.clock, this.#pauseMs, () => this.#check());
   }
 
   #check(): void {
     const cell = this.#cell;
     this.#tells = this.#tells.filter(({ isDone }) => !isDone);
-    if (this.#tells.length === 0) return void searches.delete(cell);
+    if (this.#tells.length === 0) {
+      searches.delete(cell);
+      return this.#forgetEnd();
+    }
     if (cell.mailbox.taken === this.#turn) {
       if (cell.isBusy) this.#sendProbes();
       this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS);
@@ -175,7 +200,6 @@ class CycleSearch {
       this.#turn = cell.mailbox.taken;
       this.#pauseMs = PAUSE_MIN_MS;
       this.#sent = undefined;
-      this.#highestRank = -1;
     }
     this.#schedule();
   }
@@ -183,8 +207,8 @@ class CycleSearch {
   #sendProbes(): void {
     const { id, channels } = this.#sent ??= { id: this.#random.next(), channels: [] };
     const rank = this.#random.next();
-    this.#highestRank = rank;
-    for (const origin of this.origins) {
+    lastProbes.set(this.#cell, { rank, until: this.#cell.runtime.clock.now() + PAUSE_MIN_MS });
+    for (const origin of onePerChannel(this.#tells.map(({ origin }) => origin!))) {
       if (!channels.includes(origin.channel)) channels.push(origin.channel);
       origin.send({ id, rank, via: channels.indexOf(origin.channel), path: [this.#cell.id] });
     }

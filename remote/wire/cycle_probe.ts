@@ -9,7 +9,7 @@ import { WireError } from "./wire_error.ts";
 export interface CycleProbe {
   /** Identifies the mailbox that has begun the search, and its turn. */
   readonly id: number;
-  /** Orders the probes that meet at a mailbox, of which only the highest so far is passed on. */
+  /** Orders the probes that meet at an actor, of which only the highest is passed on. */
   readonly rank: number;
   /** The number of the channel through which the probe has left that mailbox. */
   readonly via: number;

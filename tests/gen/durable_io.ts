@@ -4,6 +4,7 @@ await import("../support/quiet.ts");
 await import("../src/durable/actor/state/snapshots_test.ts");
 await import("../src/durable/core/running_test.ts");
 await import("../src/durable/guarantees_test.ts");
+await import("../src/durable/host/heap_test.ts");
 await import("../src/durable/host/in_memory_stored_tells_test.ts");
 await import("../src/durable/host/projection_test.ts");
 await import("../src/durable/opening/opening_test.ts");

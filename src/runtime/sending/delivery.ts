@@ -48,6 +48,8 @@ export interface Asker {
 
 /** An ask that can be cancelled. */
 export interface OpenAsk {
+  /** Where the ask has come from. The caller sets it, so that a search for a cycle of tells can follow the ask. */
+  origin?: TellOrigin | undefined;
   /** Whether it is known to have settled. */
   readonly isDone: boolean;
   /** Whether its handler may have started. */

@@ -41,7 +41,7 @@ export function currentSender(signal?: AbortSignal): Cell | undefined {
   return running.cell ?? contextOwner() ?? ownerOf(signal);
 }
 
-/** An actor whose handler waits for a tell to another node, and the number of that handler's turn. */
+/** An actor whose handler waits for a message to another node, and the number of that handler's turn. */
 export interface BlockedSender {
   readonly cell: Cell;
   readonly turn: number;

@@ -2,12 +2,13 @@
 
 import "../../support/dirty_buffers.ts";
 import { assertEquals, assertLess, assertStringIncludes, assertThrows } from "@std/assert";
-import { MethodActor, pool, tell } from "../../../mod.ts";
+import { ask, MethodActor, pool, tell } from "../../../mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { decodeProbe } from "../../../remote/wire/cycle_probe.ts";
 import { Entities, entity } from "../../../src/durable/mod.ts";
 import { ActorSystem } from "../../../src/system.ts";
+import { heavyTest } from "../../support/long.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { type Host, startNode } from "../stage.ts";
@@ -57,6 +58,50 @@ test("a cycle through three nodes and a local actor makes progress", async () =>
   await tell(boss).run({ work: () => send(a, "picker", 3 * JOBS) });
   await sim.advance(20_000);
   assertEquals({ results, log: log.records }, { results: 3 * JOBS, log: [] });
+});
+
+for (const place of ["is being handled", "waits in the mailbox"]) {
+  test(`a cycle of tells and a remote ask that ${place} makes progress`, async () => {
+    const { sim, a, b } = await nodes();
+    let results = 0;
+    const boss = register(a, "boss", () => results++);
+    const helper = register(b, "helper", () => send(b, "boss", JOBS));
+    register(b, "worker", () => ask(helper).take({}));
+    await sim.advance(2_000);
+    const earlier = place === "is being handled" ? 0 : 3;
+    const work = () => send(a, "worker", earlier).then(() => ask(a.client.remoteAddr("worker", Taking)).take({}));
+    await sim.run(ask(boss).run({ work }));
+    await sim.advance(1_000);
+    assertEquals(results, (earlier + 1) * JOBS);
+  });
+}
+
+test("a key that asks a key on another node gets its reply after many tells from that key", async () => {
+  const { sim, a, b } = await nodes();
+  class Keyed extends MethodActor {
+    readonly #take: () => unknown;
+    constructor(take: () => unknown) {
+      super();
+      this.#take = take;
+    }
+    async take(_: { text?: string }): Promise<void> {
+      await this.#take();
+    }
+  }
+  const Boss = entity<Keyed>("boss");
+  const Worker = entity<Keyed>("worker");
+  const [east, west] = await sim.run(Promise.all([a, b].map(({ system, node }) => Entities.open(system, { node }))));
+  let calls = 0;
+  const report = async () => {
+    for (let n = 0; n < 20; n++) await tell(west!.at(Boss, "one")).take({});
+  };
+  const order = () => calls++ === 0 && ask(east!.at(Worker, "one")).take({});
+  east!.hostInMemory(Boss, () => new Keyed(order), { capacity: 4 });
+  west!.hostInMemory(Worker, () => new Keyed(report));
+  await sim.advance(2_000);
+  await sim.run(ask(east!.at(Boss, "one")).take({}));
+  await sim.advance(1_000);
+  assertEquals(calls, 21);
 });
 
 test("a cycle through a registered pool makes progress", async () => {
@@ -188,7 +233,7 @@ test("cycles among many keys, which share their lanes, make progress", async () 
   assertEquals(await playRooms(40, 3_000), 6_000);
 });
 
-test("a cycle of keys makes progress behind a burst that has filled the connection", async () => {
+heavyTest("a cycle of keys makes progress behind a burst that has filled the connection", async () => {
   assertEquals(await playRooms(1, 11_000), 22_000);
 });
 

@@ -128,6 +128,8 @@ class Scene implements Workload {
       else fleet.at(step.at, () => fleet.inject(step));
     }
     await fleet.play();
+    // The last load begins when the plan ends.
+    await fleet.advance(1);
     for (let before = -1; this.handled > before && this.handled < this.#expected;) {
       before = this.handled;
       await fleet.advance(STUCK_MS);
