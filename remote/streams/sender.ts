@@ -30,7 +30,7 @@ const BATCH_BYTES = 131_072;
 /** How far a source is read ahead of a busy connection, so that a burst of small chunks does not overrun it. */
 const READ_AHEAD_BYTES = 65_536;
 
-/** What the first chunk of a stream counts until its source has given it. */
+/** What the first chunk of a stream counts until its source has given it, unless the last value was smaller. */
 const FIRST_CHUNK_BYTES = 262_144;
 
 /** The limits of a {@linkcode StreamSender}. */
@@ -101,6 +101,8 @@ export class StreamSender {
   readonly #starting: Set<OutgoingStream> = new Set();
   /** The sum of the streams' `queued`. */
   #queued = 0;
+  /** What a stream in `#starting` counts. Small values show subscriptions, which may overflow if they are held. */
+  #firstChunkBytes = FIRST_CHUNK_BYTES;
   #nextId = 1;
 
   constructor(writer: FrameWriter, effects: StreamEffects, options: StreamSenderOptions) {
@@ -150,6 +152,7 @@ export class StreamSender {
     }
     const chunk: QueuedChunk = { rest: bytes, copy: undefined, kind, partKind: isTooLarge ? kind : "part" };
     stream.chunks.push(chunk);
+    if (kind === "value" && this.#held.size > 0) this.#firstChunkBytes = Math.min(bytes.length, FIRST_CHUNK_BYTES);
     this.#starting.delete(stream);
     this.#count(stream, bytes.length + PIECE_OVERHEAD);
     // Small chunks have more room, so that they need not take turns with a transfer.
@@ -234,12 +237,13 @@ export class StreamSender {
   /** Starts as many streams without a reader as there is room for. */
   #startHeld(): void {
     for (const stream of this.#held) {
-      if (this.#queued + this.#starting.size * FIRST_CHUNK_BYTES >= this.#waitingBytesMax) return;
+      if (this.#queued + this.#starting.size * this.#firstChunkBytes >= this.#waitingBytesMax) return;
       this.#held.delete(stream);
       this.#starting.add(stream);
       stream.state = "open";
       this.#advance(stream);
     }
+    this.#firstChunkBytes = FIRST_CHUNK_BYTES;
   }
 
   /** Takes the next step that the stream's chunks and credit allow. */

@@ -26,13 +26,15 @@ export function newAbortReason(message: string): DOMException {
 }
 
 /**
- * Whether an uncaught error only says that Cinema has aborted a signal. Outside of the signal's holder, only an
- * `AbortError` does: with any other, the program may say that it has failed.
+ * Whether an uncaught error only says that Cinema has aborted a signal. An error that merely has the reason as its cause
+ * may say that the program has failed.
  */
-export function isOwnAbort(error: unknown): boolean {
+export function isOwnAbort(error: unknown, kind: "exception" | "rejection"): boolean {
   const reason = reasonIn(error);
   if (reason === undefined) return false;
-  return isAbortError(error) || (!hasLeftActors(reason) && (error === reason || isAbortError(reason)));
+  if (!hasLeftActors(reason)) return error === reason || isAbortError(error) || isAbortError(reason);
+  // The rejection may be that of a top-level `await`. A program that has borrowed `ctx.signal` then has to fail.
+  return isAbortError(error) && (kind === "exception" || isAbortError(reason));
 }
 
 /**

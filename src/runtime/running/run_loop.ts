@@ -40,7 +40,6 @@ import { setRunning } from "../sending/sender.ts";
 import { SENT } from "../sending/sending.ts";
 import { isThenable } from "../../base/waiting/thenable.ts";
 import {
-  answer,
   answerLater,
   fail,
   failUnhandled,
@@ -368,7 +367,7 @@ export class RunLoop implements Consumer, Resumable, Waiting {
     setRunning(undefined);
     if (isOpen) return this.#await(incarnation, work, result as PromiseLike<unknown>);
     if (isLateReply(result)) answerLater(this.#cell, incarnation, work, result);
-    else answer(work, result);
+    else work.ask?.succeed(result);
     return false;
   }
 

@@ -69,16 +69,7 @@ export class OpenTurn implements Work {
 export function succeed(cell: Cell, incarnation: Incarnation, work: Work, value: unknown): void {
   if (isLateReply(value)) return void answerLater(cell, incarnation, work, value);
   work.handling?.succeeded();
-  answer(work, value);
-}
-
-/**
- * Gives a handler's result to its asker. The result of a tell is cancelled if it is a stream, but is not searched for
- * streams, which would slow down every tell to a method that returns an object.
- */
-export function answer({ ask, turn }: Work, value: unknown): void {
-  if (ask !== undefined) ask.succeed(value);
-  else if (turn === undefined) cancelStreamsIn(value, 0);
+  work.ask?.succeed(value);
 }
 
 /** Aborts the signal of a late reply. */
@@ -87,13 +78,12 @@ function abortUnwanted(cell: Cell, controller: AbortController): void {
 }
 
 /** The runtime for the late replies of an actor that reports their errors itself. */
-const QUIET: LateReplyRuntime<Cell, PendingAsk> = { holdOpen, abortAs: abortUnwanted, discard: cancelStreamsIn };
+const QUIET: LateReplyRuntime<Cell, PendingAsk> = { holdOpen, abortAs: abortUnwanted };
 
 /** The runtime for the late replies of all other actors. */
 const REPORTING: LateReplyRuntime<Cell, PendingAsk> = {
   holdOpen,
   abortAs: abortUnwanted,
-  discard: cancelStreamsIn,
   reportFailure: (cell, error) => cell.survive({ error, isKnown: false }),
 };
 

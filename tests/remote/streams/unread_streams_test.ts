@@ -55,3 +55,11 @@ test("quiet subscriptions hold up no stream that is read, and none at all once t
   await sim.advance(1_000);
   assertEquals(started(), 12);
 });
+
+test("one small chunk starts all subscriptions that have no reader, so that a burst overflows none", async () => {
+  const { started } = await unread(
+    40,
+    (sleep, n) => new Source(() => n === 0 ? sleep(500).then(() => "news") : new Promise(() => {}), 1),
+  );
+  assertEquals(started(), 40);
+});

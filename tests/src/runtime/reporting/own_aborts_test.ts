@@ -2,7 +2,7 @@ import { PassThrough } from "node:stream";
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, LateReply, MethodActor } from "../../../../mod.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
-import { isOwnAbort, newAbortReason } from "../../../../src/runtime/reporting/own_aborts.ts";
+import { asAbortReason, isOwnAbort, newAbortReason } from "../../../../src/runtime/reporting/own_aborts.ts";
 import { ignore } from "../../../../src/base/waiting/ignore.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
@@ -76,11 +76,16 @@ test("the abort of a step's signal is no uncaught error", async () => {
   });
 });
 
-test("isOwnAbort() rejects the program's own abort, and its own error outside of actors", () => {
+test("outside of actors, isOwnAbort() leaves the program's own errors and aborts to the runtime", () => {
   const reason = newAbortReason("Stopped");
+  const ofNode = Object.assign(new Error("Aborted", { cause: asAbortReason(new Error(), "actor") }), {
+    name: "AbortError",
+  });
   assertEquals({
-    reason: isOwnAbort(reason),
-    foreign: isOwnAbort(new DOMException("Stopped", "AbortError")),
-    wrapped: isOwnAbort(new Error("The export has failed", { cause: reason })),
-  }, { reason: true, foreign: false, wrapped: false });
+    reason: isOwnAbort(reason, "rejection"),
+    foreign: isOwnAbort(new DOMException("Stopped", "AbortError"), "exception"),
+    wrapped: isOwnAbort(new Error("The export has failed", { cause: reason }), "exception"),
+    emitted: isOwnAbort(ofNode, "exception"),
+    awaited: isOwnAbort(ofNode, "rejection"),
+  }, { reason: true, foreign: false, wrapped: false, emitted: true, awaited: false });
 });

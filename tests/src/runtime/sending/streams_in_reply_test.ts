@@ -54,13 +54,13 @@ test("the streams of a reply are cancelled, and stay locked, if its ask has fail
   }
 });
 
-test("a stream that a handler returns to a tell is cancelled", async () => {
+test("a stream that a handler returns to a tell is left to its actor", async () => {
   const { clock, echo, sources } = stage();
   for (const method of ["now", "slowly", "later", "settled"] as const) {
     await tell(echo)[method]({ reply: sources.open() });
   }
   await clock.advance(1_000);
-  assertEquals(sources.reasons.length, 4);
+  assertEquals(sources.reasons, []);
 });
 
 test("an ask without a signal gets the handler's own stream, also from a LateReply that is already settled", async () => {
