@@ -11,7 +11,10 @@ const Albums = protocol(Album, ["add"]);
 const PHOTO = "x".repeat(1_000_000);
 
 /** Returns how many of the tells that `send` makes were refused. The network is paused meanwhile. */
-async function countRefused(options: ConnectOptions, send: (add: (photo: string) => void) => unknown): Promise<number> {
+async function countRefused(
+  options: Partial<ConnectOptions>,
+  send: (add: (photo: string) => void) => unknown,
+): Promise<number> {
   using _ = recordLog();
   const transport = new MemoryNetwork();
   await using system = new ActorSystem();
