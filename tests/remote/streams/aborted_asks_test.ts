@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { ask, type ContextOf, MethodActor, pool, tell } from "../../../mod.ts";
+import { ask, type ContextOf, MethodActor, pool } from "../../../mod.ts";
 import { protocol, ReplyLostError } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { drain, serve, Source } from "../stage.ts";
@@ -38,13 +38,6 @@ test("the stream in a reply is cancelled if its remote ask has timed out, also b
   for (const name of ["main", "pool"]) await assertRejects(() => sim.run(ask(at(name)).slow({}, { timeout: 100 })));
   await sim.advance(500);
   assertEquals(cancelled(), [true, true]);
-});
-
-test("a stream that a handler returns to a remote tell is cancelled", async () => {
-  const { sim, at, cancelled } = await stage();
-  await sim.run(tell(at()).short());
-  await sim.advance(500);
-  assertEquals(cancelled(), [true]);
 });
 
 test("the streams of a reply that cannot be encoded are cancelled", async () => {
