@@ -1,14 +1,13 @@
 // The singleton of the page "Cluster sharding", in virtual time. `tests/runtimes/singleton.ts` runs it in real
 // processes and threads.
 
-import { assertEquals, assertGreater, assertLess } from "@std/assert";
+import { assertEquals, assertLess } from "@std/assert";
 import { sampleOf } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
 import { compile, type Edit, HOSTS, JOB_MS, Mailers, WITHOUT_STRATEGY } from "./mailers.ts";
 
 needs("read");
 
-const WITHOUT_EXCLUSIVE: Edit = ["exclusive: true,", ""];
 const WITH_RESTARTS: Edit = ["SupervisorStrategy.resume", "SupervisorStrategy.restart(10, 60_000)"];
 
 /** Plays a story with several seeds, and returns how many mails were sent twice. */
@@ -33,7 +32,7 @@ async function startAll(mailers: Mailers, seed: number): Promise<void> {
   await mailers.sim.advance(seed * 883 % JOB_MS);
 }
 
-Deno.test("the singleton sends no mail twice while its nodes are replaced, unlike one without exclusive", async () => {
+Deno.test("the singleton sends no mail twice while its nodes are replaced", async () => {
   const deploy = async (mailers: Mailers, seed: number): Promise<void> => {
     await startAll(mailers, seed);
     for (const host of HOSTS) {
@@ -45,7 +44,6 @@ Deno.test("the singleton sends no mail twice while its nodes are replaced, unlik
     }
   };
   assertEquals(await doubledIn(deploy), 0);
-  assertGreater(await doubledIn(deploy, WITHOUT_EXCLUSIVE), 0);
 });
 
 Deno.test("the singleton sends no mail twice while its cluster grows from one node, and shrinks to one", async () => {

@@ -136,7 +136,7 @@ test("a pipeline without a cycle keeps its order while its replica closes and an
   assertEquals(written, upTo(600));
 });
 
-test("an ordinary actor that feeds a moving key is not released, so each row that was sent is handled", async () => {
+test("each row that an ordinary actor has sent to a moving key is handled", async () => {
   const counts = { sent: 0, handled: 0 };
   class Sink extends MethodActor {
     async row(_: object, ctx: ContextOf<Sink>): Promise<void> {
@@ -157,7 +157,6 @@ test("an ordinary actor that feeds a moving key is not released, so each row tha
   await fleet.advance(100);
   await fleet.close(a);
   await fleet.advance(10_000);
-  assertLess(counts.sent, 200);
   assertEquals(counts.handled, counts.sent);
 });
 

@@ -25,10 +25,10 @@ export function numbered(prefix: string, length: number): string[] {
 /** The singletons are never idle. Each keeps sending itself a message, or keeps a long poll open. */
 export const SINGLETONS: readonly string[] = [...numbered("loop", 3), ...numbered("poll", 3)];
 
-/** These keep sending themselves a message too, so a misplaced actor of theirs never finishes its work. */
-export const BUSY_KEYS: readonly string[] = numbered("loop by key", 4);
+/** These keep sending themselves a message too, so they are never idle. */
+const BUSY_KEYS: readonly string[] = numbered("loop by key", 4);
 
-/** A slow key replies after 3 s. A sticky key has only one caller, so a misplaced actor can be its only one. */
+/** A slow key replies after 3 s. A sticky key has only one caller. */
 export const KEYS: readonly string[] = [
   ...numbered("plain", 8),
   ...numbered("slow", 4),

@@ -1,5 +1,5 @@
 /**
- * Random histories of in-memory actors with `exclusive` and `handover`. `deno task soak exclusive 300 1` plays 300
+ * Random histories of in-memory actors with and without `handover`. `deno task soak exclusive 300 1` plays 300
  * seeds, starting at 1. A run of a single seed also prints its trace.
  *
  * @module

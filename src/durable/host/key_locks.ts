@@ -1,46 +1,55 @@
 /**
- * Decides which actor of an exclusive key may run.
+ * Decides which actor of a key may run.
  * @module
  */
 
-/** An actor that has a key, or waits for it. */
-export interface KeyHolder {
-  /** Set if the actor belongs to an earlier owner of the shard: the id of that node. */
-  readonly node?: string;
-  /** Called when all earlier holders of the key have released it, unless there were none. */
-  acquired?(): void;
-}
+import type { Cell } from "../../runtime/life/cell.ts";
+
+/** An actor that has a key or waits for it: one of this shard, or one of the shard's earlier owner on `node`. */
+export type KeyHolder = Cell | { readonly node: string };
 
 /** A first-in, first-out lock for each key of a shard, by entity id. */
 export class KeyLocks {
   /** Called when the last holder of a key has released it. */
   onFree: ((entityId: string) => void) | undefined;
+  readonly #holders: Map<string, KeyHolder> = new Map();
+  /** Has an entry only while an actor waits, so that an idle key needs no array. */
   readonly #queues: Map<string, KeyHolder[]> = new Map();
+  readonly #onAcquired: (holder: KeyHolder) => void;
+
+  /** `onAcquired` is called when a holder that had to wait gets its key. */
+  constructor(onAcquired: (holder: KeyHolder) => void) {
+    this.#onAcquired = onAcquired;
+  }
 
   /** The entity ids that are locked. */
   ids(): string[] {
-    return [...this.#queues.keys()];
+    return [...this.#holders.keys()];
   }
 
   holderOf(entityId: string): KeyHolder | undefined {
-    return this.#queues.get(entityId)?.[0];
+    return this.#holders.get(entityId);
   }
 
-  /** Gives a key to `holder`, or queues `holder` for it. */
-  request(entityId: string, holder: KeyHolder): void {
-    const queue = this.#queues.get(entityId);
-    if (queue === undefined) this.#queues.set(entityId, [holder]);
-    else queue.push(holder);
+  /** Gives a key to `holder`, or queues `holder` for it: directly behind `previous`, or else last. */
+  request(entityId: string, holder: KeyHolder, previous?: KeyHolder): void {
+    if (!this.#holders.has(entityId)) return void this.#holders.set(entityId, holder);
+    const queue = this.#queues.get(entityId) ?? [];
+    queue.splice(previous === undefined ? queue.length : queue.indexOf(previous) + 1, 0, holder);
+    this.#queues.set(entityId, queue);
   }
 
   /** Removes `holder`, whether it has the key or still waits. */
   release(entityId: string, holder: KeyHolder): void {
-    const queue = this.#queues.get(entityId)!;
-    const position = queue.indexOf(holder);
-    queue.splice(position, 1);
-    if (queue.length === 0) {
-      this.#queues.delete(entityId);
-      this.onFree?.(entityId);
-    } else if (position === 0) queue[0]!.acquired?.();
+    const queue = this.#queues.get(entityId);
+    if (queue === undefined) {
+      this.#holders.delete(entityId);
+      return this.onFree?.(entityId);
+    }
+    if (queue.length === 1) this.#queues.delete(entityId);
+    if (this.#holders.get(entityId) !== holder) return void queue.splice(queue.indexOf(holder), 1);
+    const next = queue.shift()!;
+    this.#holders.set(entityId, next);
+    this.#onAcquired(next);
   }
 }

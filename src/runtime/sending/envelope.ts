@@ -5,6 +5,7 @@
 
 import type { AnyMessage } from "../../message.ts";
 import type { PendingAsk } from "./ask.ts";
+import type { Cell } from "../life/cell.ts";
 import type { Incarnation } from "../life/incarnation.ts";
 import type { MessageTrace } from "../reporting/instrument.ts";
 
@@ -37,6 +38,12 @@ export function codeIn({ message, turn }: Pick<Wrapper, "message" | "turn">): st
   return turn?.hook === undefined ? "a callback of addStream" : `the ${turn.hook} hook`;
 }
 
+/** The mailbox of a key, as the messages to that key see it; see `key_mailbox.ts`. */
+export interface KeyHome {
+  /** The actor that has the mailbox. */
+  readonly owner: Cell;
+}
+
 /**
  * A mailbox entry other than a bare message: a message with metadata, or a runtime turn. The fields are abstract
  * because an object takes twice as long to create if its base class has fields.
@@ -50,6 +57,8 @@ export abstract class Wrapper {
   abstract readonly ask: PendingAsk | undefined;
   /** What to run instead of a handler. */
   abstract readonly turn: Turn | undefined;
+  /** Set while a message to a key waits for its turn. Only declared, so that other entries do not carry it. */
+  declare home?: KeyHome | undefined;
 }
 
 /** A message or a turn of the runtime. Its size is measured once, when it is sent. */

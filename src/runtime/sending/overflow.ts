@@ -35,7 +35,7 @@ export class Overflow {
   used = 0;
   /** How many of them the actor has sent to itself. */
   #own = 0;
-  readonly #cell: Cell;
+  #cell: Cell;
   readonly #passes: Map<object | undefined, Pass> = new Map();
   #passesTurn = -1;
   /** The turn in which a cycle was found at the ceiling, and when. */
@@ -50,6 +50,14 @@ export class Overflow {
   /** The overflow of an actor's mailbox, created on first use. */
   static of(cell: Cell): Overflow {
     return cell.mailbox.senderQueue.overflow ??= new Overflow(cell);
+  }
+
+  /** Follows the mailbox to the next actor of its key, whose turns are counted anew. */
+  passTo(cell: Cell): void {
+    this.#cell = cell;
+    this.#own = 0;
+    this.#passes.clear();
+    this.#stuck = undefined;
   }
 
   /** Releases the waiting tells of a cycle, oldest first, and gives their sender a pass. */

@@ -13,12 +13,12 @@ class Poller extends MethodActor {
 }
 const Pollers = entity<Poller>("poller");
 
-Deno.test("telemetry and the observer show the class of an exclusive actor", async () => {
+Deno.test("telemetry and the observer show the class of an actor with handover", async () => {
   using sdk = new MemoryTelemetry();
   using _telemetry = startTelemetry();
   await using system = new ActorSystem();
   await using entities = await Entities.open(system, {});
-  entities.hostInMemory(Pollers, () => new Poller(), { exclusive: true });
+  entities.hostInMemory(Pollers, () => new Poller(), { handover: () => undefined });
   for (const key of ["first", "second"]) assertEquals(await ask(entities.at(Pollers, key)).shownClass(), "Poller");
   const alive = Object.entries(sdk.metric("cinema.actor.count")).filter(([, [count]]) => count !== 0);
   assertEquals(alive, [["Poller", [2]]]);

@@ -80,7 +80,7 @@ class QuorumCluster implements Disposable {
     };
     member.checkQuorum = await keepQuorum(system, node, { quorum: (this.hosts.length + 1) / 2, exit });
     member.entities = await Entities.open(system, { node });
-    const options = { always: SINGLETONS, exclusive: true };
+    const options = { always: SINGLETONS };
     member.entities.hostInMemory(entity<Poller>("poller"), (key) => this.#createSingleton(key, host), options);
   }
 

@@ -1,5 +1,5 @@
 /**
- * Plays one random history of a kind with `exclusive`, `handover` or only a store, in virtual time.
+ * Plays one random history of a kind with default options or `handover`, in virtual time.
  *
  * `lives.ts`, `writes.ts` and `searches.ts` state what must hold during the faults. After the faults, each key must
  * have one actor that all nodes reach and list, and each close must end.
@@ -11,7 +11,7 @@ import { setLogger } from "../../../mod.ts";
 import { CLOSE_TIMEOUT_MS, Disturbances } from "./disturbances.ts";
 import { Fleet, SEED } from "./fleet.ts";
 import { FRONT, Scene } from "./scene.ts";
-import { UNSTABLE_KEYS, Workload } from "./workload.ts";
+import { Workload } from "./workload.ts";
 
 const DISTURBANCE_COUNT = 14;
 const GAPS_MS = [0, 3, 30, 250, 1_000, 2_500, 5_000];
@@ -38,7 +38,7 @@ export async function playHistory(seed: number): Promise<HistoryOutcome> {
   } finally {
     setLogger(undefined);
   }
-  workload.writes.check(UNSTABLE_KEYS);
+  workload.writes.check();
   workload.searches.check();
   const { violations, trace } = scene;
   return { violations, trace, movedStates: workload.lives.movedStates, answeredSearches: workload.searches.answered };

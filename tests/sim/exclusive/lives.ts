@@ -55,12 +55,6 @@ export class Lives {
     return this.#all.filter((life) => life.key === key && life.endedAtMs === undefined && life.host.stage !== "ended");
   }
 
-  /** Whether an actor of the same key has quit or failed on another node, and has ended after `sinceMs`. */
-  hasStoppedElsewhere({ key, host }: Life, sinceMs: number): boolean {
-    return this.#all.filter((other) => other.key === key && other.host !== host)
-      .some(({ cause, endedAtMs = 0 }) => (cause === "quit" || cause === "failed") && endedAtMs > sinceMs);
-  }
-
   recordKill(): void {
     this.#lastKillAtMs = this.#scene.sim.now;
   }
@@ -72,7 +66,7 @@ export class Lives {
     const isUnaware = host.wasApart && this.#scene.wasDividedSince(this.#scene.sim.now);
     if (isUnaware && state === undefined) this.#scene.splitShardOf(key);
     this.#scene.note(`${nameOf(life)} starts ${state ? `with the list of actor ${state.lifeId}` : "afresh"}`);
-    for (const other of this.#scene.isShardSplit(key) || this.#scene.option === "no option" ? [] : this.living(key)) {
+    for (const other of this.#scene.isShardSplit(key) ? [] : this.living(key)) {
       if (!other.host.wasAway && !host.wasAway) this.#scene.report(`${nameOf(life)} started beside ${nameOf(other)}`);
     }
     if (state !== undefined) this.#inherit(life, this.#all[state.lifeId]!, previous!);

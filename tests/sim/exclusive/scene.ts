@@ -41,7 +41,7 @@ export class Scene {
   readonly random: Dice;
   readonly level: typeof LEVELS[number];
   readonly hasStore: boolean;
-  readonly option: "exclusive" | "handover" | "no option";
+  readonly option: "handover" | "no option";
   /** Whether all nodes join through one host, which starts alone whenever it restarts. */
   readonly hasSingleSeed: boolean;
   /** Whether hundreds of keys get one message at the start. */
@@ -62,7 +62,7 @@ export class Scene {
     this.random = new Dice(seed * 7_919 + 1);
     this.level = LEVELS[seed % LEVELS.length]!;
     this.hasStore = seed % 2 === 0;
-    this.option = seed % 7 === 0 ? "exclusive" : seed % 10 === 0 ? "no option" : "handover";
+    this.option = seed % 7 < 3 ? "no option" : "handover";
     this.hasSingleSeed = seed % 5 === 3;
     this.hasCrowd = seed % 6 === 0;
     this.note(`The level is "${this.level}", with ${this.option} and ${this.hasStore ? "a" : "no"} store`);

@@ -17,7 +17,7 @@ const STRATEGIES = [SupervisorStrategy.stop, SupervisorStrategy.restart(1_000, 1
 const SINGLETON = "singleton";
 const STEADY_KEYS = [...numbered("steady", 7), SINGLETON];
 /** The keys whose actors are also asked to stop themselves or to fail. */
-export const UNSTABLE_KEYS: readonly string[] = numbered("unstable", 4);
+const UNSTABLE_KEYS: readonly string[] = numbered("unstable", 4);
 /** The keys that get so few messages that their actors become idle. */
 const RARE_KEYS = numbered("rare", 6);
 const ALL_KEYS = [...STEADY_KEYS, ...UNSTABLE_KEYS, ...RARE_KEYS];
@@ -46,7 +46,7 @@ class List extends MethodActor {
   async append({ id, workMs }: { id: number; workMs: number }): Promise<void> {
     this.#usedAtMs = this.#workload.scene.sim.now;
     if (workMs > 0) await this.life.host.sleep(workMs);
-    this.#workload.writes.recordHandled(id, this.life);
+    this.#workload.writes.recordHandled(id);
     this.#workload.lives.recordMessage(this.life, id);
   }
 
@@ -89,7 +89,7 @@ export class Workload {
   constructor(scene: Scene) {
     this.scene = scene;
     this.lives = new Lives(scene);
-    this.writes = new Writes(scene, this.lives);
+    this.writes = new Writes(scene);
     this.searches = new Searches(scene, this.lives);
     this.#strategy = scene.random.pick(STRATEGIES);
   }
@@ -100,7 +100,7 @@ export class Workload {
       idleTimeout: IDLE_TIMEOUT_MS,
       always: [SINGLETON],
       strategy: this.#strategy,
-      ...this.scene.option === "handover" ? { handover } : { exclusive: this.scene.option === "exclusive" },
+      ...this.scene.option === "handover" && { handover },
     });
   }
 
@@ -143,9 +143,7 @@ export class Workload {
       const replies = await Promise.all(callers.map((caller) => ask(caller.at(Lists, key)).identify().catch(String)));
       const isOneActor = replies.every((reply) => typeof reply === "number" && reply === replies[0]);
       if (!isOneActor) this.scene.report(`The nodes do not all reach one actor of ${key}: ${replies}`);
-      // Without an option, an idle actor may still run its `stopped` hook beside its successor.
-      const living = this.lives.living(key).filter(({ cause }) => this.scene.option !== "no option" || !cause);
-      if (living.length > 1) this.scene.report(`${key} still has several actors`);
+      if (this.lives.living(key).length > 1) this.scene.report(`${key} still has several actors`);
     }));
     await Promise.all(callers.map(async (caller) => {
       // The nodes are not compared, because a shard may still move, and is then listed with its next owner.

@@ -2,13 +2,12 @@
  * Checks what happens to each message.
  *
  * - No message is handled twice. An acknowledged one was handled, and a "not-delivered" one was not.
- * - Without kills and partitions, each sent tell is handled, unless its actor stops itself or fails.
+ * - Without kills and partitions, each sent tell is handled, even behind a stop or a failure.
  * - Until a split, each sender's messages to a key are handled in order, apart from the known limit below.
  *
  * @module
  */
 
-import type { Life, Lives } from "./lives.ts";
 import type { Incarnation, Scene } from "./scene.ts";
 
 /** A known limit: after a move, a sender waits only this long for its messages in flight to the previous owner. */
@@ -29,14 +28,12 @@ export interface Write {
 /** The records of all messages of a history. */
 export class Writes {
   readonly #scene: Scene;
-  readonly #lives: Lives;
   readonly #all: Write[] = [];
   /** For each node, when the last of its cut links to other nodes heals. */
   readonly #cutUntilMs: Map<string, number> = new Map();
 
-  constructor(scene: Scene, lives: Lives) {
+  constructor(scene: Scene) {
     this.#scene = scene;
-    this.#lives = lives;
   }
 
   recordCut(ids: readonly string[], untilMs: number): void {
@@ -49,22 +46,22 @@ export class Writes {
     return write;
   }
 
-  recordHandled(id: number, receiver: Life): void {
+  recordHandled(id: number): void {
     const write = this.#all[id]!;
     write.timesHandled++;
     const isOvertaken = this.#all.slice(id + 1)
       .some(({ key, sender, timesHandled }) => key === write.key && sender === write.sender && timesHandled > 0);
     if (!isOvertaken) return;
     this.#scene.note(`${nameOf(write)} is handled after a later one`);
-    write.isOutOfOrder = !this.#scene.isSplit(write.key) && !this.#wasHeldBack(write, receiver);
+    write.isOutOfOrder = !this.#scene.isSplit(write.key) && !this.#wasHeldBack(write);
   }
 
-  /** Compares the senders' results with what was handled. The actors of `unstableKeys` may drop their mailboxes. */
-  check(unstableKeys: readonly string[]): void {
+  /** Compares the senders' results with what was handled. */
+  check(): void {
     for (const write of this.#all) {
-      const { key, result, timesHandled, isOutOfOrder } = write;
+      const { result, timesHandled, isOutOfOrder } = write;
       const report = (what: string) => this.#scene.report(`${nameOf(write)} was "${result}", but ${what}`);
-      const keepsTells = this.#scene.level === "planned" && !unstableKeys.includes(key);
+      const keepsTells = this.#scene.level === "planned";
       const isOwed = result === "acknowledged" || (result === "sent" && keepsTells);
       if (timesHandled > 1) report(`was handled ${timesHandled} times`);
       if (isOwed && timesHandled === 0) report("was never handled");
@@ -73,11 +70,10 @@ export class Writes {
     }
   }
 
-  /** Whether a cut link, or the mailbox of an actor that never handled it, may have held a write beyond the wait. */
-  #wasHeldBack({ sender, sentAtMs }: Write, receiver: Life): boolean {
+  /** Whether a cut link may have held a write beyond the wait. */
+  #wasHeldBack({ sender, sentAtMs }: Write): boolean {
     if (this.#scene.sim.now - sentAtMs <= IN_FLIGHT_WAIT_MS) return false;
-    const hasMetCut = sentAtMs < (this.#cutUntilMs.get(sender.id) ?? 0);
-    return hasMetCut || this.#lives.hasStoppedElsewhere(receiver, sentAtMs);
+    return sentAtMs < (this.#cutUntilMs.get(sender.id) ?? 0);
   }
 }
 

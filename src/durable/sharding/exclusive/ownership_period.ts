@@ -1,5 +1,5 @@
 /**
- * An _ownership period_: the time for which one node has one shard of an exclusive kind.
+ * An _ownership period_: the time for which one node has one shard of an in-memory kind.
  *
  * ```text
  * opening ──► open ──► draining ──► offering its states ──► gone
@@ -120,10 +120,9 @@ export class OwnershipPeriod {
   /**
    * Resolves when this period's claim in the store may be released.
    *
-   * A next owner with the option `exclusive` waits for each key's previous actor itself. So if all other hosts reply
-   * and have that option, the claim is released immediately. Otherwise it is kept until the actors have ended, because
-   * only the claim holds back a host without the option. That is the fallback, since waiting for a whole shard stalls
-   * actors that ask each other.
+   * The next owner waits for each key's previous actor itself, if it can ask this node. So if all other hosts reply,
+   * the claim is released immediately. Otherwise it is kept until the actors have ended. That is only the fallback,
+   * since waiting for a whole shard stalls actors that ask each other.
    */
   async releasable(): Promise<void> {
     const { peers, stored, hosting, members } = this.#options;
@@ -226,7 +225,7 @@ export class OwnershipPeriod {
    * new host yet.
    */
   async #stopOfferingStatesIfLastHost(closed: ClosedPeriod): Promise<void> {
-    const poll = await this.#options.members.pollOwnership();
+    const poll = await this.#options.members.pollOwnership("members");
     const isLast = poll.kind === "complete" && !poll.hosts.values().some(({ isOffered }) => isOffered);
     if (isLast && closed.successor === undefined) closed.endOffer("done");
   }

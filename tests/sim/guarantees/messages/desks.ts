@@ -105,8 +105,8 @@ export class Desks implements Workload {
   }
 
   opened(entities: Entities, run: Run): void {
-    const { isExclusive: exclusive, restartsKeys } = this.#setup;
-    const options = { exclusive, always: ["singleton"], idleTimeout: 2_000, ...restartsKeys && { strategy: RESTART } };
+    const { restartsKeys } = this.#setup;
+    const options = { always: ["singleton"], idleTimeout: 2_000, ...restartsKeys && { strategy: RESTART } };
     for (const speed of ["quick", "slow"] as const) {
       const factory = (key: string) => new Desk(this.#ledger, run, `${speed}/${key}`);
       entities.hostInMemory(DESK_KINDS[speed], factory, { ...options, ...MAILBOXES[speed] });

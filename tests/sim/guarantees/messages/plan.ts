@@ -29,7 +29,6 @@ const LANES = 64;
 export type Path = typeof PATHS[number] | "new name" | "new pool";
 
 export interface Setup extends FleetSetup {
-  readonly isExclusive: boolean;
   /** Whether an actor by key restarts after a failure, instead of ending. */
   readonly restartsKeys: boolean;
   /** Whether nobody reads the events of nodes and clients, so that their dead letters are logged. */
@@ -100,7 +99,6 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     delayMs: dice.pick([1, 5, 30]),
     entities: paths.some(isByKey) ? dice.pick(["with store", "without store"]) : "none",
     hasServers: paths.some(isByClient),
-    isExclusive: dice.chance(0.3),
     restartsKeys: dice.chance(0.5),
   };
   const kinds = dice.some([...FAULTS, "stop desk", "take name"]);
@@ -130,7 +128,7 @@ export function simplify(step: Step): Step[] {
 /** All hosts keep sending to several keys while one host is cut off for longer than its lease, and another leaves. */
 function drawMoves(dice: Dice): { setup: Setup; steps: Step[] } {
   const hosts = ["a", "b", "c", "d"];
-  const options = { isExclusive: dice.chance(0.3), restartsKeys: true };
+  const options = { restartsKeys: true };
   const setup: Setup = { hosts, delayMs: 30, entities: "with store", hasServers: false, ...options };
   const others = [...hosts];
   const [away, leaver] = dice.times(2, () => others.splice(dice.below(others.length), 1)[0]!) as [string, string];
@@ -158,7 +156,7 @@ function drawOverload(dice: Dice): { setup: Setup; steps: Step[] } {
   ]);
   const hosts = ["a", "b", "c"];
   const entities = dice.pick(["with store", "without store"]);
-  const options = { isExclusive: false, restartsKeys: true, limits, ignoresEvents: dice.chance(0.3) };
+  const options = { restartsKeys: true, limits, ignoresEvents: dice.chance(0.3) };
   const setup: Setup = { hosts, delayMs: dice.pick([5, 30]), entities, hasServers: true, ...options };
   const paths: Path[] = [...PATHS.filter((path) => path !== "moving name"), "new name", "new pool"];
   const fault = drawFault(dice, dice.pick(FAULTS), 14_000, setup);

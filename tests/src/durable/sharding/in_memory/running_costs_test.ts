@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { systemClock } from "../../../../../src/base/clock.ts";
-import { LoadedActors } from "../../../../../src/durable/host/loaded_actors.ts";
+import { ExclusiveActors } from "../../../../../src/durable/host/exclusive_actors.ts";
 import { OwnerReads } from "../../../../../src/durable/sharding/in_memory/owner_reads.ts";
 import { test } from "../../../../support/pure.ts";
 import { Lists, testBoth, testWithoutStore, testWithStore } from "../exclusive/fleet.ts";
@@ -10,9 +10,9 @@ import { interceptQuestions, LONG_KEYS, startHosts } from "./running_fleet.ts";
 
 /** Counts the ids that are copied out of the shards. */
 function countCopiedIds() {
-  const { heldIds } = LoadedActors.prototype;
-  const copied = { count: 0, [Symbol.dispose]: () => void Object.assign(LoadedActors.prototype, { heldIds }) };
-  LoadedActors.prototype.heldIds = function () {
+  const { heldIds } = ExclusiveActors.prototype;
+  const copied = { count: 0, [Symbol.dispose]: () => void Object.assign(ExclusiveActors.prototype, { heldIds }) };
+  ExclusiveActors.prototype.heldIds = function () {
     copied.count += this.size;
     return heldIds.call(this);
   };

@@ -27,7 +27,7 @@ test("a host repeats no keys if other hosts have answered some pages for its sha
 });
 
 /** The host "one", to which shard 0 is assigned, and shard 1 is not. Both are open if `keys` is given. */
-function hostWith({ keys, exclusive = false }: { keys?: string[]; exclusive?: boolean }): RunningKeysResponder {
+function hostWith({ keys }: { keys?: string[] }): RunningKeysResponder {
   const shard = keys && { actors: { heldIds: () => keys.map((key) => `list/${key}`) } };
   const own = { has: () => shard !== undefined, get: () => shard };
   return new RunningKeysResponder({
@@ -35,7 +35,7 @@ function hostWith({ keys, exclusive = false }: { keys?: string[]; exclusive?: bo
     peers: { self: "one" } as never,
     hasStore: false,
     shards: 256,
-    hosted: new Map([["list", new InMemoryKind("list", () => ({}) as never, { exclusive })]]),
+    hosted: new Map([["list", new InMemoryKind("list", () => ({}) as never, {})]]),
     kind: () => ({ own, assignedNodes: ["one", "two"] }) as never,
     claimBlockingReason: () => undefined,
   });
@@ -43,10 +43,8 @@ function hostWith({ keys, exclusive = false }: { keys?: string[]; exclusive?: bo
 
 const EVERY_KEY = { listing: "one", prefix: "", after: undefined, limit: 1_000 };
 
-test("a host vouches for an unopened shard only if it is assigned there, and cannot inherit keys", async () => {
-  const vouchedFor = async (exclusive: boolean) =>
-    (await hostWith({ exclusive }).respond({ kind: "list", shards: [0, 1], wanted: EVERY_KEY })).shards;
-  assertEquals({ plain: await vouchedFor(false), exclusive: await vouchedFor(true) }, { plain: [0], exclusive: [] });
+test("a host vouches for no unopened shard, which may inherit keys", async () => {
+  assertEquals((await hostWith({}).respond({ kind: "list", shards: [0, 1], wanted: EVERY_KEY })).shards, []);
 });
 
 test("a host's answer has only its shards' share of a page", async () => {

@@ -1,6 +1,6 @@
 // Moves of in-memory actors in a cluster without a store. In virtual time.
 
-import { assertEquals, assertGreater } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { tell } from "../../../../../mod.ts";
 import { test } from "../../../../support/pure.ts";
 import { askAll, Fleet, KEYS, Rooms } from "./room_fleet.ts";
@@ -50,7 +50,6 @@ for (const end of ["closes", "is killed"]) {
     await fleet.host("one", { stopMs: 4_000, always: KEYS });
     const two = await fleet.host("two", { always: KEYS });
     await sim.advance(500);
-    assertGreater(fleet.keys("two").length, 0);
     if (end === "closes") await sim.run(two.close());
     else sim.crash("two");
     await sim.advance(30_000);
@@ -58,17 +57,7 @@ for (const end of ["closes", "is killed"]) {
   });
 }
 
-// The following programs would fail if a key's next actor waited for its predecessor.
-
-test("an ask that needs most of its timeout is answered while its key's previous actor stops", async () => {
-  using fleet = new Fleet();
-  await fleet.sim.run(askAll(await fleet.host("one", { stopMs: 1_000 })));
-  const two = await fleet.host("two");
-  const nodes = await fleet.sim.run(askAll(two, { ms: 350, timeout: 500 }));
-  assertEquals(new Set(nodes), new Set(["one", "two"]));
-});
-
-test("asks are answered while their keys' previous actors work off a backlog, which loses nothing", async () => {
+test("asks wait while their keys' previous actors work off a backlog, which loses nothing", async () => {
   using fleet = new Fleet();
   const { sim } = fleet;
   const one = await fleet.host("one");
@@ -78,26 +67,9 @@ test("asks are answered while their keys' previous actors work off a backlog, wh
   const two = await fleet.host("two");
   const closed = one.close();
   await sim.advance(200);
-  assertEquals(new Set(await sim.run(askAll(two, { timeout: 1_000 }))), new Set(["two"]));
-  await sim.run(closed);
+  assertEquals(new Set(await sim.run(askAll(two, { timeout: 15_000 }))), new Set(["two"]));
   assertEquals(fleet.handled, 31 * KEYS.length);
-});
-
-test("trySend() finds room in the mailbox of a key's next actor while the previous one stops", async () => {
-  using fleet = new Fleet();
-  const { sim } = fleet;
-  await sim.run(askAll(await fleet.host("one", { stopMs: 1_500 })));
-  const two = await fleet.host("two");
-  await sim.advance(100);
-  const nodes = await sim.run(askAll(two));
-  const room = two.at(Rooms, KEYS[nodes.indexOf("two")]!);
-  fleet.handled = 0;
-  for (let n = 0; n < 600; n++) {
-    assertEquals(room.trySend({ type: "work", ms: 0 }), "sent");
-    await sim.advance(1);
-  }
-  assertEquals(fleet.handled, 600);
-  assertGreater(fleet.keys().length, KEYS.length);
+  await sim.run(closed);
 });
 
 test("asks with a deadline of 100 ms are answered while a host is replaced and another member is paused", async () => {
@@ -126,14 +98,15 @@ test("asks with a deadline of 100 ms are answered while a host is replaced and a
   await sim.run(closed);
 });
 
-test("a singleton starts on its next owner while its predecessor is still stopping", async () => {
+test("a singleton starts on its next owner once its predecessor has stopped", async () => {
   using fleet = new Fleet();
   const { sim } = fleet;
   const one = await fleet.host("one", { stopMs: 4_000, always: KEYS });
   await fleet.host("two", { always: KEYS });
   const closed = one.close();
   await sim.advance(500);
-  assertEquals({ one: fleet.keys("one"), two: fleet.keys("two") }, { one: KEYS, two: KEYS });
+  assertEquals({ one: fleet.keys("one"), two: fleet.keys("two") }, { one: KEYS, two: [] });
   await sim.run(closed);
-  assertEquals(fleet.keys(), KEYS);
+  await sim.advance(100);
+  assertEquals(fleet.keys("two"), KEYS);
 });
