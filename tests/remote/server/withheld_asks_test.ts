@@ -104,6 +104,16 @@ test("a drain answers the withheld asks", async () => {
   assertEquals(handled, ALL.slice(0, 30));
 });
 
+test("an actor that is already draining withholds no asks", async () => {
+  const { sim, system, actor, handled, getAll, stall } = await stage();
+  const replies = getAll(30);
+  await sim.advance(10);
+  const stopped = system.stop(actor, { drain: true });
+  await stall();
+  await sim.run(Promise.all([stopped, replies]));
+  assertEquals(handled, ALL.slice(0, 30));
+});
+
 test("a shutdown answers the withheld asks", async () => {
   const { sim, system, handled, getAll, stall } = await stage();
   const replies = getAll(30);
