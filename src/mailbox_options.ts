@@ -53,8 +53,8 @@ export interface MailboxOptions<in M extends AnyMessage> {
   readonly mailbox?: QueuingStrategy<M>;
   /**
    * The maximum number of senders that may wait for space; further senders get `"full"`. It must be >= 0; with `0` no
-   * sender waits. It also limits how many tells of a cycle are accepted above the bound. If it is not set, a burst of up
-   * to 250,000 senders may wait, and so may an actor whose handler waits for nothing else.
+   * sender waits. It also limits how many tells of a cycle are accepted above the bound. If it is not set, a burst of
+   * up to 250,000 senders may wait, and so may an actor whose handler waits for nothing else.
    *
    * @default {10_000}
    */

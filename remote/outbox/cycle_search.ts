@@ -3,8 +3,8 @@
  *
  * A mailbox that holds back remote tells while its actor stands still sends a probe to their senders' nodes. There the
  * probe goes to the actors whose handlers wait with such tells, then to those that wait for them with a tell or an ask,
- * and so on. A probe that returns has proved a cycle, and the mailbox releases the tells of the channel through which the probe
- * has left. In a pipeline no probe returns, so a pipeline keeps its backpressure.
+ * and so on. A probe that returns has proved a cycle, and the mailbox releases the tells of the channel through
+ * which the probe has left. In a pipeline no probe returns, so a pipeline keeps its backpressure.
  *
  * Every stalled mailbox sends probes, and an actor passes on only one that outranks those that it has just seen. So an
  * actor passes on few of them, however many there are. The ranks are random, so each mailbox gets its turn.
@@ -85,7 +85,7 @@ export class RemoteOrigin<M extends ArrivedMessage = ArrivedMessage> implements 
   }
 }
 
-/** Passes a probe to senders that wait for the connection on which it has arrived, and on to those that wait for them. */
+/** Passes a probe to the senders that wait for its connection, and on to those that wait for them. */
 export function followProbe(probe: CycleProbe, senders: Iterable<BlockedSender | TellOrigin>): void {
   const paths = new Map<Cell, readonly string[]>();
   const relayed: TellOrigin[] = [];

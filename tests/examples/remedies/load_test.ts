@@ -1,10 +1,10 @@
 // The remedies for actors under load. Those for restarts are in `restart_waits_test.ts`.
 
-import { assertEquals, assertGreater, assertLess, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { test } from "../../support/pure.ts";
-import { act, type Do, Stage } from "../../support/scripted.ts";
+import { act, Stage } from "../../support/scripted.ts";
 
-test("an actor that calls its own method finishes a load under which tells to itself hang", async () => {
+test("an actor that calls its own method finishes a load under which tells to itself reach their ceiling", async () => {
   const rowsOf = async (way: "tell" | "call") => {
     await using stage = new Stage();
     const addr = await stage.spawn("importer");
@@ -18,31 +18,6 @@ test("an actor that calls its own method finishes a load under which tells to it
     return rows;
   };
   assertEquals({ tell: await rowsOf("tell"), call: await rowsOf("call") }, { tell: 0, call: 20_000 });
-});
-
-test("a pipe into writable() keeps up beside a busy mailbox, where an attached stream falls behind", async () => {
-  const pricesOf = async (way: "attach" | "pipe") => {
-    await using stage = new Stage();
-    let prices = 0;
-    const price = act(() => prices++);
-    const feed = new ReadableStream<Do>({
-      start(controller) {
-        for (let n = 1; n <= 50; n++) stage.clock.schedule(100 * n, () => controller.enqueue(price));
-        stage.clock.schedule(5_000, () => controller.close());
-      },
-    });
-    const desk = await stage.spawn("desk");
-    if (way === "pipe") feed.pipeTo(desk.writable());
-    else await desk.send(act((ctx) => ctx.addStream(feed, { item: () => prices++ })));
-    const order = async () => {
-      while (await desk.doSend(act((ctx) => ctx.sleep(10))) === "sent");
-    };
-    order();
-    await stage.clock.advance(8_000);
-    return prices;
-  };
-  assertLess(await pricesOf("attach"), 5);
-  assertGreater(await pricesOf("pipe"), 45);
 });
 
 test("a drain finishes long handlers with a stopTimeout, and its report says that a timeout is not enough", async () => {

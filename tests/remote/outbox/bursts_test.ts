@@ -1,3 +1,4 @@
+import "../../support/dirty_buffers.ts";
 import { assertEquals, assertLess } from "@std/assert";
 import { ActorSystem, MethodActor, type SendResult, tell } from "../../../mod.ts";
 import { type ConnectOptions, MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";

@@ -1,4 +1,5 @@
-// Group restarts that wait for a full mailbox. The first warning of an id is never grouped, so every test has names of its own.
+// Group restarts that wait for a full mailbox. The first warning of an id is never grouped, so every test has
+// names of its own.
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ActorSystem, type Addr, type Context, type SendOptions, SupervisorStrategy } from "../../../../mod.ts";
