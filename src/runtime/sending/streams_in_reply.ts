@@ -29,8 +29,8 @@ let dropped: FinalizationRegistry<() => void> | undefined;
  * Cancels the streams of a reply that no caller awaits. They stay locked, or an actor that returns one again would
  * deliver an empty stream.
  */
-export function cancelStreamsIn(reply: unknown, depth: number = DEPTH_MAX): void {
-  if (typeof reply === "object") mapStreams(reply, depth, cancelled);
+export function cancelStreamsIn(reply: unknown): void {
+  mapStreams(reply, DEPTH_MAX, cancelled);
 }
 
 /** Returns the reply with streams that fail, and cancel their sources, when `signal` aborts. */
