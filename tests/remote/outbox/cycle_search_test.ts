@@ -69,7 +69,11 @@ for (const place of ["is being handled", "waits in the mailbox"]) {
     register(b, "worker", () => ask(helper).take({}));
     await sim.advance(2_000);
     const earlier = place === "is being handled" ? 0 : 3;
-    const work = () => send(a, "worker", earlier).then(() => ask(a.client.remoteAddr("worker", Taking)).take({}));
+    const work = async () => {
+      await send(a, "worker", earlier);
+      await a.sleep(20);
+      await ask(a.client.remoteAddr("worker", Taking)).take({});
+    };
     await sim.run(ask(boss).run({ work }));
     await sim.advance(1_000);
     assertEquals(results, (earlier + 1) * JOBS);
@@ -126,6 +130,17 @@ test("a cycle of messages that each exceed the budget of a connection makes prog
   await tell(boss).run({ work: () => send(a, "worker", 14, text) });
   await sim.advance(20_000);
   assertEquals(results, 14);
+});
+
+test("a cycle makes progress if its waiting tell is a large one behind small ones", async () => {
+  const { sim, a, b } = await nodes();
+  let results = 0;
+  const boss = register(a, "boss", () => results++);
+  register(b, "worker", () => send(b, "boss", 100));
+  await sim.advance(2_000);
+  await tell(boss).run({ work: () => send(a, "worker", 10).then(() => send(a, "worker", 1, "x".repeat(100_000))) });
+  await sim.advance(5_000);
+  assertEquals(results, 1_100);
 });
 
 test("a cycle between two programs that call each other through a RemoteClient makes progress", async () => {
@@ -192,12 +207,11 @@ test("a stalled pipeline that goes back and forth between two nodes keeps its ba
 test("a tell that an earlier handler has left behind closes no cycle", async () => {
   const { sim, a, b } = await nodes();
   const boss = register(a, "boss", () => a.sleep(3_600_000));
-  let worked = 0;
-  register(b, "worker", () => send(b, "boss").then(() => worked++));
+  const worker = register(b, "worker", () => send(b, "boss"));
   await sim.advance(2_000);
   await tell(boss).run({ work: () => Array.from({ length: 2 * JOBS }, () => send(a, "worker")) });
   await sim.advance(10_000);
-  assertLess(worked, JOBS);
+  assertLess(-Math.min(worker.desiredSize!, boss.desiredSize!), 500);
 });
 
 /** Rooms by key on two nodes. Each post is told to a room of the other node. */

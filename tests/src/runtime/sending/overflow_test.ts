@@ -3,6 +3,8 @@
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { type Addr, type SendOptions, type SendResult, SupervisorStrategy } from "../../../../mod.ts";
 import { OVERFLOW_MAX, WAITING_MAX } from "../../../../src/base/limits.ts";
+import { Overflow } from "../../../../src/runtime/sending/overflow.ts";
+import { cellOf, offer } from "../../../../src/runtime/sending/sending.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { act, type Do, hang, Stage } from "../../../support/scripted.ts";
@@ -96,6 +98,31 @@ test("after a cycle has lost a tell, its later handlers wait only a second for t
   addr.doSend(page);
   await stage.clock.advance(40_000);
   assertLess(10, pages);
+});
+
+test("a sender that has left a cycle waits again, although its receiver is still in the same handler", async () => {
+  await using stage = new Stage();
+  const slow = await stage.spawn("dawdler", {}, { capacity: 1 });
+  const quick = await stage.spawn("hurrier", {}, { capacity: 1 });
+  slow.doSend(act((ctx) => tellMany(quick, 3).then(() => ctx.sleep(60_000))));
+  quick.doSend(act(() => tellMany(slow, 3)));
+  await stage.clock.advance(1);
+  quick.doSend(act(() => tellMany(slow, 100)));
+  await stage.clock.advance(1_000);
+  assertLess(-slow.desiredSize!, 10);
+});
+
+test("large tells from another process reach the ceiling of an overflow sooner", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("porter", {}, { capacity: 1 });
+  addr.doSend(act(hang));
+  addr.doSend(nothing);
+  await stage.clock.settle();
+  const origin = { channel: {}, weight: OVERFLOW_MAX / 4, waits: () => {} };
+  Overflow.of(cellOf(addr)!).release([], { sender: origin.channel, lastTurn: Infinity, left: Infinity });
+  let sent = 0;
+  for (let n = 0; n < 10; n++) offer(cellOf(addr)!, nothing, (result) => result === "sent" && sent++, origin);
+  assertEquals(sent, 4);
 });
 
 test("the tells of a cycle do not overtake a tell that has waited before them", async () => {
