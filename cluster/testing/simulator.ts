@@ -5,9 +5,8 @@
 
 import { refuseText, refuseUnknown } from "../../src/spi.ts";
 import { SeededRandom } from "../../src/testing/mod.ts";
-import { checkConfig, type MembershipConfig, PRESETS } from "../membership/config.ts";
+import { checkConfig, type MembershipConfig, PRESETS, TUNING_OPTIONS } from "../membership/config.ts";
 import type { NodeStatus } from "../membership/member.ts";
-import { TUNING_OPTIONS } from "../node/known_options.ts";
 import { Engine } from "./engine.ts";
 import type { SimulatedHost, Traffic } from "./host.ts";
 import { type FalseDown, InvariantChecker } from "./invariant_checker.ts";

@@ -215,7 +215,7 @@ test("the calls of durable actors, workflows and stores refuse options that they
     "host of a workflow": [(o) => entities.host(Others, o), "queue"],
     queue: [(o) => entities.host(Others, { queue: o }), "concurrency"],
     steps: [(o) => entities.host(Others, { steps: o }), "tries"],
-    hostInMemory: [(o) => callWith(entities, "hostInMemory", entity<Ledger>("b"), () => new Runner(), o), "exclusive"],
+    hostInMemory: [(o) => callWith(entities, "hostInMemory", entity<Ledger>("b"), () => new Runner(), o), "handover"],
     at: [(o) => entities.at(Ledgers, "a", o), "idempotencyKey"],
     send: [(o) => ask(ledger).run({}, o), "timeout"],
     doSend: [(o) => tell(ledger).run({}, o), "timeout"],
