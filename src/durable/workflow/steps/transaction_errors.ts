@@ -68,5 +68,5 @@ function isConflict(error: unknown): boolean {
 
 /** The driver's error, unless the step has turned it into a `Rejection` or a `HeldError`. */
 function serverErrorOf(error: unknown): ReturnType<typeof driverErrorOf> {
-  return error instanceof Rejection || error instanceof HeldError ? undefined : driverErrorOf(error);
+  return driverErrorOf(error, (link) => link instanceof Rejection || link instanceof HeldError);
 }

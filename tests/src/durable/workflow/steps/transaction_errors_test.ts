@@ -38,6 +38,23 @@ test("a serialization failure or a deadlock is repeated within the attempt, even
   assertLess(calls.at(-1)!.at, 200);
 });
 
+test("a conflict is found behind several wrappers, also if they have a code of their own", async () => {
+  const wrap = (cause: Error, code?: string) => Object.assign(new Error("Failed", { cause }), code && { code });
+  const errors = [wrap(wrap(conflict())), wrap(conflict(), "RUNTIME.COMMIT_FAILED"), wrap(wrap(conflict()), "40001")];
+  const { calls } = await callsOf((call) => errors[call - 1], { tries: 2 });
+  assertEquals(calls.map(({ attempt }) => attempt), [1, 1, 1, 1]);
+});
+
+test("an error that is its own cause, or wraps a Rejection of a conflict, uses up a try", async () => {
+  const circular = new Error("Failed");
+  circular.cause = circular;
+  const wrapped = new Error("Failed", { cause: Object.assign(new Rejection("Taken"), { cause: conflict() }) });
+  for (const error of [circular, wrapped]) {
+    const { calls } = await callsOf((call) => call === 1 && error, { tries: 2 });
+    assertEquals(calls.slice(1).filter(({ attempt }) => attempt === 1), []);
+  }
+});
+
 test("a lasting conflict fails its attempt with its own error, within 10 s and half of the timeout", async () => {
   for (const [timeout, limitMs] of [[MINUTE, 10_000], [2_000, 1_000]] as const) {
     const { calls, status } = await callsOf(conflict, { tries: 2, timeout });
