@@ -193,7 +193,6 @@ function whatText({ kind, about }) {
     "step-failed": "step failed",
     "schedule-skipped": "runs skipped",
     "schedule-failed": "run failed",
-    "schedule-ambiguous": "ambiguous cron",
     "key-reused": "key reused",
     "gateway-failed": "gateway failed",
     "held": "held",

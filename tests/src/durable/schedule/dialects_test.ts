@@ -1,6 +1,6 @@
 // Cron expressions and time zones as people type them, or copy them from other schedulers.
 
-import { assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
+import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import type { UnobservedFailure } from "../../../../mod.ts";
 import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { Calendar } from "../../../../src/durable/schedule/calendar.ts";
@@ -74,7 +74,8 @@ test("a cron range that wraps around keeps its step interval", async () => {
 });
 
 test("standardForm() leaves a standard cron expression unchanged", async () => {
-  const standard = ["@Daily ", "0 9 13 * fri", "0 9 * * SAT-SUN", "0 0 9 ? * 2", "0 30 ? * * MON", "0 ? * ? *\r"];
+  const standard = ["@Daily ", "0 9 13 * fri", "0 9 * * SAT-SUN", "*/1 * */1 * *", "0 9 */2 * +MON", "0 9 * * *\r"];
+  standard.push("0 0 9 ? * TUE#2", "0 0 9 * * 2", "0 0 9 ? * 0-4", "0 9 ? * 2");
   assertEquals(standard.map(standardForm), standard);
   await Promise.resolve();
 });
@@ -84,6 +85,11 @@ test("an ambiguous or invalid cron expression throws with a suggested replacemen
     "0 12 * * ? *": 'write "cron(0 12 * * ? *)"',
     "*/5 * * * ? *": 'write "cron(*/5 * * * ? *)"',
     "0 9 ? * 2-6 *": 'write "cron(0 9 ? * 2-6 *)"',
+    "0 0 9 ? * 2": "Sunday in Quartz",
+    "0 0/5 9 ? * 6L 2027": "Sunday in Quartz",
+    "0 30 ? * * MON": "cannot be the hour or month",
+    "0 9 */2 * MON": 'Write "+MON" as the weekday for both',
+    "0 9 13 * */2": "in a crontab",
     "cron(0 12 * * ?)": "has six fields",
     "cron(0 9 ? * 0 *)": "no weekday 0",
     "0 0/5 9 1-7 * MON": 'Write "+MON" as the weekday for both, or "0 0-59/5 9 1-7 * MON" for either',
@@ -104,23 +110,10 @@ test("an ambiguous or invalid cron expression throws with a suggested replacemen
   await Promise.resolve();
 });
 
-test("an expression that Quartz or AWS would read otherwise keeps its meaning, and is reported", async () => {
-  for (
-    const [cron, next, report] of [
-      ["0 0 9 ? * 2", "03-16T09:00", /"s" may run at the wrong times.*Sunday in Quartz/],
-      ["0 0/5 9 ? * 6L 2027", "03-27T09:00", /Sunday in Quartz/],
-      ["0 30 ? * * MON", "03-15T00:30", /every hour or month/],
-      ["0 0 9 ? * TUE#2", "04-13T09:00", /^$/],
-      ["0 0 9 * * 2", "03-16T09:00", /^$/],
-    ] as const
-  ) {
-    const failures: UnobservedFailure[] = [];
-    await live(idle, async (_, __, entities) => {
-      await entities.schedule(Jobs, "s").set({ cron });
-      assertEquals(minuteOf((await entities.schedule(Jobs, "s").status())!.next!), next);
-    }, { clock: new ManualClock(WEDNESDAY), failures });
-    assertMatch(failures.map(({ error }) => error).join(), report);
-  }
+test("a step of one over all days or weekdays means *", async () => {
+  const crons = ["0 9 */1 * MON-FRI", "0 9 13 * */1", "0 0/5 9 /1 * MON"];
+  assertEquals(crons.map(standardForm), ["0 9 * * MON-FRI", "0 9 13 * *", "0 0-59/5 9 * * MON"]);
+  await Promise.resolve();
 });
 
 test("a time zone may have spaces, a carriage return and any letter case", async () => {
@@ -139,9 +132,9 @@ test("a time zone may have spaces, a carriage return and any letter case", async
 Deno.test("a stored schedule keeps its times, also if set() now refuses its expression", () =>
   inFolder(async (folder) => {
     for (
-      const [file, due, next, report] of [
-        ["b955204", "1970-01-01T00:12:00.000Z", "01-01T01:12", /into "cron\(...\)"/],
-        ["days_before_last", "1970-01-28T12:00:00.000Z", "02-25T12:00", /^$/],
+      const [file, due, next] of [
+        ["b955204", "1970-01-01T00:12:00.000Z", "01-01T01:12"],
+        ["days_before_last", "1970-01-28T12:00:00.000Z", "02-25T12:00"],
       ] as const
     ) {
       const failures: UnobservedFailure[] = [];
@@ -151,6 +144,6 @@ Deno.test("a stored schedule keeps its times, also if set() now refuses its expr
         await at(entities, `s@${due}`).result();
         assertEquals(minuteOf((await entities.schedule(Jobs, "s").status())!.next!), next);
       }, { store, clock: new ManualClock(Date.parse(due)), failures });
-      assertMatch(failures.map(({ error }) => error).join(), report);
+      assertEquals(failures, []);
     }
   }));
