@@ -21,7 +21,9 @@ const kinds = Array.from({ length: Number(Deno.args[1]) }, (_, n) => {
 });
 const entities = await Entities.open(Deno.args[0]!, { listen: "127.0.0.1:0" });
 for (const kind of kinds) entities.host(kind, { idleTimeout: 1_000 });
-const page = observer(entities.system, { history: false });
+const token = crypto.randomUUID();
+const headers = { authorization: `Bearer ${token}` };
+const page = observer(entities.system, { history: false, token });
 const shardCount = (): number => durableStoresOf(entities.system).views[0]!.shardCount;
 const cpuMs = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1_000;
 const calls = { count: 0, failed: 0, slowestMs: 0, errors: {} as Record<string, number> };
@@ -33,8 +35,7 @@ async function costOf(path: string): Promise<number> {
   for (let n = 0; n < 4; n++) {
     await delay(2_100);
     const before = cpuMs();
-    const remoteAddr = { transport: "tcp", hostname: "127.0.0.1" } as const;
-    const response = await page(new Request(`http://localhost/${path}`), { remoteAddr });
+    const response = await page(new Request(`http://localhost/${path}`, { headers }));
     // On a busy machine, an earlier commit may spend all the time that the observer allows.
     if (!response.ok && response.status !== 504) throw new Error(await response.text());
     await response.text();

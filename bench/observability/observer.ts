@@ -35,10 +35,11 @@ async function measureSecond(name: string, request?: () => Promise<void>): Promi
 
 await measureSecond("floor: no observer");
 // In virtual time no value seems expensive, so the observer caches none of them.
-await using page = observer(system, { clock });
+const token = crypto.randomUUID();
+const headers = { authorization: `Bearer ${token}` };
+await using page = observer(system, { clock, token });
 async function read(path: string): Promise<void> {
-  const remoteAddr = { transport: "tcp", hostname: "127.0.0.1" } as const;
-  const response = await page(new Request(`http://localhost${path}`), { remoteAddr });
+  const response = await page(new Request(`http://localhost${path}`, { headers }));
   const text = await response.text();
   if (!response.ok) throw new Error(`Cannot read ${path}: ${text}`);
 }

@@ -7,7 +7,7 @@
  *
  * Then open the URL that it prints in a browser. It runs until you press Ctrl-C:
  *
- *     Look at http://127.0.0.1:8000/
+ *     Look at http://127.0.0.1:8000/?token=...
  *
  * With `--cut 10` one of the three nodes is cut off after ten seconds; `--empty` shows a system without actors.
  *
@@ -21,6 +21,7 @@ import { type Command, readCommandLine, USAGE } from "./command_line.ts";
 import { openShop } from "./shop.ts";
 import { ThreeNodes } from "./three_nodes.ts";
 
+const token = crypto.randomUUID();
 const command = readCommandLine(Deno.args);
 if (command.kind === "help") console.log(USAGE);
 else if (command.kind === "wrong") giveUp(`${command.problem}\n\n${USAGE}`, 2);
@@ -30,7 +31,7 @@ Deno.exit(); // A stalled request would keep the process alive.
 
 async function runEmpty({ port }: Command & { kind: "run" }): Promise<void> {
   await using system = new ActorSystem();
-  using page = observer(system, { name: "Nothing yet" });
+  using page = observer(system, { name: "Nothing yet", token });
   await serve(port, page);
 }
 
@@ -41,7 +42,7 @@ async function runShop({ port, cutAfterMs }: Command & { kind: "run" }): Promise
   await cluster.join();
   openShop(system);
   if (cutAfterMs !== undefined) cluster.cutAfter(cutAfterMs);
-  using page = observer(system, { cluster: cluster.first, name: "Shop" });
+  using page = observer(system, { cluster: cluster.first, name: "Shop", token });
   // Clicking a node shows its actors. For that, the node needs an observer, but no HTTP server.
   await using others = new AsyncDisposableStack();
   for (const node of cluster.nodes.slice(1)) {
@@ -54,7 +55,7 @@ async function runShop({ port, cutAfterMs }: Command & { kind: "run" }): Promise
 
 /** Serves the page to browsers on this computer, until Ctrl-C. */
 async function serve(port: number, page: ReturnType<typeof observer>): Promise<void> {
-  const onListen = ({ port }: { port: number }) => console.log(`Look at http://127.0.0.1:${port}/`);
+  const onListen = ({ port }: { port: number }) => console.log(`Look at http://127.0.0.1:${port}/?token=${token}`);
   try {
     const stopSignal = listenForStop();
     const server = Deno.serve({ hostname: "127.0.0.1", port, onListen }, page);

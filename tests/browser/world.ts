@@ -7,6 +7,7 @@ import { ActorSystem, type Addr } from "@cinema/cinema";
 import { type Observer, observer, type ObserverOptions } from "@cinema/cinema/observer";
 import type { Browser, BrowserContext, BrowserContextOptions, Locator, Page } from "playwright-core";
 import { ThreeNodes } from "../../examples/observer/three_nodes.ts";
+import { SIGNED_IN, TOKEN } from "../support/observer.ts";
 import { type Order, Team, Worker } from "./actors.ts";
 import { Relay } from "./relay.ts";
 
@@ -55,8 +56,10 @@ export class World implements AsyncDisposable {
     const system = new ActorSystem({ onUnobservedFailure: () => {} });
     const cluster = options.hasCluster ? new ThreeNodes() : undefined;
     await cluster?.join();
-    const handler = observer(system, { name: "World", cluster: cluster?.first, ...options.observer });
-    const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, handler);
+    const handler = observer(system, { name: "World", cluster: cluster?.first, token: TOKEN, ...options.observer });
+    // A check that names a token signs in by itself.
+    const handle = options.observer?.token === undefined ? (request: Request) => handler(signedIn(request)) : handler;
+    const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, handle);
     const relay = new Relay(server.addr.port);
     const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, ...options.context });
     context.setDefaultTimeout(PATIENCE_MS);
@@ -155,4 +158,8 @@ export class World implements AsyncDisposable {
       };
     });
   }
+}
+
+function signedIn({ url, method, headers, body }: Request): Request {
+  return new Request(url, { method, body, headers: { ...Object.fromEntries(headers), ...SIGNED_IN } });
 }

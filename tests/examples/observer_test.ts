@@ -18,13 +18,19 @@ async function start(...args: string[]): Promise<{ program: Program; page: strin
   return { program, page: line.slice("Look at ".length) };
 }
 
+/** Requests a path below the URL that the program has printed, with that URL's token. */
+function get(page: string, path: string): Promise<Response> {
+  const headers = { authorization: `Bearer ${new URL(page).searchParams.get("token")}` };
+  return fetch(new URL(`./${path}`, page), { headers });
+}
+
 async function read(page: string): Promise<ObserverState> {
-  return await (await fetch(`${page}state`)).json();
+  return await (await get(page, "state")).json();
 }
 
 /** Reads states from the event stream until one is as wanted. */
 async function waitFor(page: string, isWanted: (state: ObserverState) => boolean): Promise<ObserverState> {
-  const response = await fetch(`${page}events`);
+  const response = await get(page, "events");
   assertEquals(response.headers.get("content-type")?.split(";")[0], "text/event-stream");
   let text = "";
   for await (const chunk of response.body!.pipeThrough(new TextDecoderStream())) {
@@ -51,11 +57,11 @@ posixTest(
   async () => {
     const { program, page } = await start();
     await using _ = program;
-    const html = await fetch(page);
+    const html = await get(page, "");
     assertEquals(html.headers.get("content-type"), "text/html; charset=utf-8");
     assertStringIncludes(await html.text(), '<script type="module" src="observer.js"');
     for (const asset of ["observer.css", "observer.js"]) {
-      const response = await fetch(page + asset);
+      const response = await get(page, asset);
       assertEquals(response.status, 200, asset);
       assert((await response.text()).length > 1_000, asset);
     }

@@ -29,32 +29,45 @@ async function status(access: Access, asked: Asked): Promise<number> {
 
 const from = (hostname: string): Asked => ({ info: { remoteAddr: { hostname } } });
 
-test("without a token, Access allows loopback requests under any loopback host name", async () => {
+const METRICS = "http://localhost/metrics";
+
+test("without a token, Access refuses all but the metrics, also to a request that looks local", async () => {
+  for (const path of ["", "state", "events", "history", "troubles.json", "metrics/state", "state?metrics"]) {
+    const response = await ask(new Access(undefined), { url: `http://localhost/${path}` });
+    assertEquals(response?.status, 403, path);
+    assertMatch(await response!.text(), /set a token/);
+  }
+});
+
+test("without a token, Access allows loopback requests for the metrics under any loopback host name", async () => {
   const access = new Access(undefined);
   for (const host of ["localhost", "localhost:8000", "127.0.0.1:8000", "[::1]:8000"]) {
-    assertEquals(await status(access, { url: `http://${host}/state`, headers: { host } }), 0, host);
+    assertEquals(await status(access, { url: `http://${host}/metrics`, headers: { host } }), 0, host);
   }
   for (const hostname of ["127.0.0.1", "::1", "::ffff:127.0.0.1"]) {
-    assertEquals(await status(access, from(hostname)), 0);
+    assertEquals(await status(access, { url: METRICS, ...from(hostname) }), 0);
   }
 });
 
 test("without a token, Access refuses other machines, and requests with no remote address", async () => {
   const access = new Access(undefined);
   for (const hostname of ["10.0.0.1", "0.0.0.0", "::ffff:10.0.0.1", "192.168.1.2", "localhost"]) {
-    assertEquals(await status(access, from(hostname)), 403, hostname);
+    assertEquals(await status(access, { url: METRICS, ...from(hostname) }), 403, hostname);
   }
   for (const info of [undefined, {}, { remoteAddr: { transport: "unix" } }]) {
-    assertEquals(await status(access, { info }), 403);
+    assertEquals(await status(access, { url: METRICS, info }), 403);
   }
-  assertMatch(await (await ask(access, { info: undefined }))!.text(), /\(request, info\) => page\(request, info\)/);
+  assertMatch(
+    await (await ask(access, { url: METRICS, info: undefined }))!.text(),
+    /\(request, info\) => page\(request, info\)/,
+  );
 });
 
 test("without a token, Access refuses requests with a foreign Host, as after DNS rebinding", async () => {
   const access = new Access(undefined);
   for (const host of ["evil.example", "evil.example:8000", "localhost.evil.example", "127.0.0.1.evil.example"]) {
-    assertEquals(await status(access, { url: `http://${host}/state` }), 403, host);
-    assertEquals(await status(access, { headers: { host } }), 403, host);
+    assertEquals(await status(access, { url: `http://${host}/metrics` }), 403, host);
+    assertEquals(await status(access, { url: METRICS, headers: { host } }), 403, host);
   }
 });
 
@@ -77,10 +90,10 @@ test("without a token, Access refuses requests with proxy headers", async () => 
     "X-Envoy-Original-Path",
   ];
   for (const name of [...standard, ...vendors]) {
-    assertEquals(await status(access, { headers: { [name]: "127.0.0.1" } }), 403, name);
+    assertEquals(await status(access, { url: METRICS, headers: { [name]: "127.0.0.1" } }), 403, name);
   }
   for (const name of ["X-Request-Id", "Viable", "X-Not-Forwarded-For"]) {
-    assertEquals(await status(access, { headers: { [name]: "127.0.0.1" } }), 0, name);
+    assertEquals(await status(access, { url: METRICS, headers: { [name]: "127.0.0.1" } }), 0, name);
   }
 });
 
@@ -91,12 +104,15 @@ test("Access refuses cross-site frames and subresources but allows navigation", 
   const bearer = { authorization: `Bearer ${TOKEN}` };
   for (const [access, known] of [[new Access(undefined), {}], [new Access(TOKEN), bearer]] as const) {
     for (const site of ["cross-site", "same-site", "odd"]) {
-      const how = (more: Record<string, string>) => ({ headers: { ...known, ...more, "sec-fetch-site": site } });
+      const how = (more: Record<string, string>) => ({
+        url: METRICS,
+        headers: { ...known, ...more, "sec-fetch-site": site },
+      });
       for (const more of [{}, frame, script]) assertEquals(await status(access, how(more)), 403, site);
       assertEquals(await status(access, how(document)), 0, site);
     }
     for (const site of ["none", "same-origin"]) {
-      assertEquals(await status(access, { headers: { ...known, "sec-fetch-site": site } }), 0, site);
+      assertEquals(await status(access, { url: METRICS, headers: { ...known, "sec-fetch-site": site } }), 0, site);
     }
   }
 });

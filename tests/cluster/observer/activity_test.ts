@@ -2,13 +2,13 @@
 
 import { assert, assertEquals, assertFalse, assertStringIncludes } from "@std/assert";
 import { CHILDREN_MAX } from "../../../cluster/observer/limits.ts";
-import { type Observer, observer, type ObserverState } from "../../../cluster/observer/mod.ts";
+import type { Observer, ObserverState } from "../../../cluster/observer/mod.ts";
 import { Actor, ActorSystem, type Message, SupervisorStrategy } from "../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { SUBPROTOCOL } from "../../../src/web/browser/wire.ts";
 import { gateway } from "../../../src/web/mod.ts";
-import { HERE } from "../../support/observer.ts";
+import { get, observe } from "../../support/observer.ts";
 
 class Worker extends Actor<Message & { type: "work" | "fail" }> {
   work() {}
@@ -17,13 +17,13 @@ class Worker extends Actor<Message & { type: "work" | "fail" }> {
   }
 }
 
-const read = (page: Observer, route: string) => page(new Request(`http://localhost/${route}`), HERE);
+const read = (page: Observer, route: string) => get(page, `/${route}`);
 const stateOf = async (page: Observer): Promise<ObserverState> => await (await read(page, "state")).json();
 
 Deno.test("the observer shows busy and failing actors among thousands of siblings until they are idle", async () => {
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
-  using page = observer(system, { clock });
+  using page = observe(system, { clock });
   const strategy = SupervisorStrategy.resume;
   const all = Array.from({ length: 12_000 }, (_, i) => system.spawn(() => new Worker(), { name: `${i}`, strategy }));
   all[7_000]!.doSend({ type: "fail" });
@@ -50,7 +50,7 @@ Deno.test("the observer shows a failing workflow whose actor is idle, despite ma
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   await using entities = await Entities.open(system, { store: new MemoryStore({ forgets: false }) });
-  using page = observer(system, { clock });
+  using page = observe(system, { clock });
   for (let i = 0; i < CHILDREN_MAX; i++) system.spawn(() => new Worker());
   const Jobs = workflow<void, void>("job");
   const fail = () => Promise.reject(new Error("503"));
@@ -64,7 +64,7 @@ Deno.test("the observer's state and metrics count the sockets of a gateway until
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock });
   await using entities = await Entities.open(system, { store: new MemoryStore({ forgets: false }) });
-  using page = observer(system, { clock });
+  using page = observe(system, { clock });
   const api = gateway(entities, { origins: [], authenticate: () => null, kinds: () => ({}), limits: { sockets: 5 } });
   const sockets: { closed(): void }[] = [];
   const headers = { "upgrade": "websocket", "sec-websocket-protocol": SUBPROTOCOL };

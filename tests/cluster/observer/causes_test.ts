@@ -1,13 +1,12 @@
 import { assertEquals } from "@std/assert";
 import { causeOf, Causes } from "../../../cluster/observer/causes.ts";
 import { CAUSES_MAX } from "../../../cluster/observer/limits.ts";
-import { observer } from "../../../cluster/observer/mod.ts";
-import { stateOf } from "../../support/observer.ts";
+import { observe, stateOf } from "../../support/observer.ts";
 import { act, Stage } from "../../support/scripted.ts";
 
 Deno.test("the observer groups failures that differ only in an id, so a rare one stays visible", async () => {
   await using stage = new Stage();
-  using page = observer(stage.system, { clock: stage.clock });
+  using page = observe(stage.system, { clock: stage.clock });
   const texts = ["The disk is full", ...Array.from({ length: 150 }, () => `No order ${crypto.randomUUID()}`)];
   for (const [n, text] of texts.entries()) (await stage.spawn(`a${n}`)).trySend(act(() => Promise.reject(text)));
   await stage.clock.settle();

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
-import { type HistorySample, observer } from "../../../cluster/observer/mod.ts";
-import { get } from "../../support/observer.ts";
+import type { HistorySample } from "../../../cluster/observer/mod.ts";
+import { get, observe } from "../../support/observer.ts";
 import { needs } from "../../support/permissions.ts";
 import { runProgram } from "../../support/program.ts";
 import { act, boom, Stage } from "../../support/scripted.ts";
@@ -9,7 +9,7 @@ needs("run");
 
 Deno.test("the observer's history has the last two minutes on the first request, and ends with the system", async () => {
   const stage = new Stage();
-  using page = observer(stage.system, { clock: stage.clock, history: true });
+  using page = observe(stage.system, { clock: stage.clock, history: true });
   const addr = await stage.spawn("a");
   await stage.clock.advance(130_000);
   for (let n = 0; n < 7; n++) await addr.send(act(() => n));
@@ -26,7 +26,7 @@ Deno.test("the observer's history has the last two minutes on the first request,
 
 Deno.test("an observer sets no timer on the clock of a test, unless it is asked for a history", async () => {
   await using stage = new Stage();
-  using _page = observer(stage.system, { clock: stage.clock });
+  using _page = observe(stage.system, { clock: stage.clock });
   await stage.clock.runUntilIdle();
   assertEquals(stage.clock.now(), 0);
 });

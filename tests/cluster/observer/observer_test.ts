@@ -5,7 +5,7 @@ import { ActorSystem } from "../../../mod.ts";
 import { runtimeOf } from "../../../src/system.ts";
 import { Cluster } from "../../support/cluster_nodes.ts";
 import { DeskProtocol } from "../../support/desk.ts";
-import { get, HERE, stateOf } from "../../support/observer.ts";
+import { get, HERE, observe, SIGNED_IN, stateOf } from "../../support/observer.ts";
 import { needs } from "../../support/permissions.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { act, boom, hang, Stage } from "../../support/scripted.ts";
@@ -30,7 +30,7 @@ const systemOf = (data: unknown) => (data as ObserverState).system;
 
 Deno.test("observer serves the page, its assets, and its state, at any prefix", async () => {
   await using stage = new Stage();
-  using page = observer(stage.system, { clock: stage.clock });
+  using page = observe(stage.system, { clock: stage.clock });
   for (const prefix of ["", "/admin/observer"]) {
     for (
       const [path, type] of [
@@ -50,7 +50,7 @@ Deno.test("observer serves the page, its assets, and its state, at any prefix", 
 
 Deno.test("observer redirects to add a trailing slash and returns 404 for unknown files", async () => {
   await using stage = new Stage();
-  using page = observer(stage.system, { clock: stage.clock });
+  using page = observe(stage.system, { clock: stage.clock });
   const response = await get(page, "/admin/observer?a=b");
   assertEquals([response.status, response.headers.get("location")], [303, "./observer/"]);
   const none = ["/favicon.ico", "/..%2fetc%2fpasswd", "/state.json", "/%00", "/a.b.c", "/javascript:alert(1)"];
@@ -62,7 +62,7 @@ Deno.test("observer redirects to add a trailing slash and returns 404 for unknow
 
 Deno.test("observer sets a strict CSP and no-store on every response", async () => {
   await using stage = new Stage();
-  using page = observer(stage.system, { clock: stage.clock });
+  using page = observe(stage.system, { clock: stage.clock });
   const refused = await page(new Request("http://evil.example/"), HERE);
   for (const response of [await get(page, "/"), await get(page, "/state"), await get(page, "/a.b"), refused]) {
     const { headers } = response;
@@ -78,7 +78,7 @@ Deno.test("observer sets a strict CSP and no-store on every response", async () 
 
 Deno.test("observer answers GET and HEAD and nothing else", async () => {
   await using stage = new Stage();
-  using page = observer(stage.system, { clock: stage.clock });
+  using page = observe(stage.system, { clock: stage.clock });
   for (const method of ["POST", "PUT", "DELETE", "PATCH", "OPTIONS", "PROPFIND"]) {
     const response = await get(page, "/state", { method });
     assertEquals([response.status, response.headers.get("allow")], [405, "GET, HEAD"], method);
@@ -95,7 +95,7 @@ Deno.test("observer answers GET and HEAD and nothing else", async () => {
 Deno.test("observer refuses an invalid or overlong URL, and reveals nothing to unauthenticated requests", async () => {
   await using stage = new Stage();
   await stage.spawn("secret-name");
-  using page = observer(stage.system, { clock: stage.clock, name: "secret-name", token: "0123456789abcdef" });
+  using page = observe(stage.system, { clock: stage.clock, name: "secret-name", token: "another-token-than-usual" });
   assertEquals((await get(page, `/state?${"a".repeat(5_000)}`)).status, 414);
   assertEquals((await page({ method: "GET", url: "", headers: new Headers() } as Request, HERE)).status, 400);
   for (
@@ -112,7 +112,7 @@ Deno.test("observer shows failures and dead letters from before the first reques
   const addr = await stage.spawn("a");
   addr.trySend(act(boom));
   await stage.clock.settle();
-  using page = observer(stage.system, { clock: stage.clock, name: "shop" });
+  using page = observe(stage.system, { clock: stage.clock, name: "shop" });
   const other = await stage.spawn("b");
   other.trySend(act(() => {
     throw new TypeError("too bad");
@@ -129,7 +129,7 @@ Deno.test("observer shows failures and dead letters from before the first reques
 
 Deno.test("observer does not block shutdown, and serves the final state afterwards", async () => {
   const stage = new Stage();
-  using page = observer(stage.system, { clock: stage.clock });
+  using page = observe(stage.system, { clock: stage.clock });
   (await stage.spawn("a")).trySend(act(boom));
   await stage.clock.settle();
   await stage.spawn("b");
@@ -151,14 +151,14 @@ Deno.test("observer does not block shutdown, and serves the final state afterwar
 Deno.test("observer of an ended system sends one state and an end event", async () => {
   const system = new ActorSystem();
   await system.shutdown();
-  using page = observer(system);
+  using page = observe(system);
   const events = await Array.fromAsync(eventsOf(await get(page, "/events")));
   assertEquals(events.map(([name]) => name), ["state", "end"]);
 });
 
 Deno.test("a disposed observer ends its streams and answers 503", async () => {
   await using stage = new Stage();
-  const page = observer(stage.system, { clock: stage.clock });
+  const page = observe(stage.system, { clock: stage.clock });
   const events = eventsOf(await get(page, "/events"));
   await events.next();
   page[Symbol.dispose]();
@@ -180,7 +180,7 @@ Deno.test("a disposed observer unsubscribes from the system and the node", async
     },
   });
   const cluster = { id: "a", clusterName: "shop", members: [], actors: [], events } as unknown as ClusterNode;
-  const page = observer(stage.system, { clock: stage.clock, cluster });
+  const page = observe(stage.system, { clock: stage.clock, cluster });
   const runtime = runtimeOf(stage.system);
   assertEquals([isRead, runtime.events.isTroubleHeard, runtime.events.isObserved], [true, true, false]);
   page[Symbol.dispose]();
@@ -189,7 +189,7 @@ Deno.test("a disposed observer unsubscribes from the system and the node", async
 
 Deno.test("polling /state does not change the rates that /events streams", async () => {
   await using stage = new Stage();
-  using page = observer(stage.system, { clock: stage.clock });
+  using page = observe(stage.system, { clock: stage.clock });
   const addr = await stage.spawn("a");
   const events = eventsOf(await get(page, "/events"));
   await events.next();
@@ -205,7 +205,7 @@ Deno.test("polling /state does not change the rates that /events streams", async
 
 Deno.test("observer answers 503 with Retry-After beyond 32 event streams", async () => {
   await using stage = new Stage();
-  using page = observer(stage.system, { clock: stage.clock });
+  using page = observe(stage.system, { clock: stage.clock });
   const streams = await Promise.all(Array.from({ length: 32 }, () => get(page, "/events")));
   const more = await get(page, "/events");
   assertEquals([more.status, more.headers.get("retry-after")], [503, "10"]);
@@ -218,7 +218,7 @@ Deno.test("observer answers 503 with Retry-After beyond 32 event streams", async
 Deno.test("observer shows the cluster, and messages to other nodes that were lost, until the node leaves and after", async () => {
   await using cluster = new Cluster();
   const [a, b] = await cluster.start("a", "b");
-  using page = observer(cluster.system, { cluster: a!, clock: cluster.clock });
+  using page = observe(cluster.system, { cluster: a!, clock: cluster.clock });
   b!.register("desk", cluster.desk(), DeskProtocol);
   await cluster.known(a!, "desk");
   await cluster.at(a!, "nobody").doSend({ type: "note", n: 1 });
@@ -249,24 +249,25 @@ Deno.test("observer() throws for a short token or an object that is not an Actor
 
 Deno.test("observer is a handler for Deno.serve, with streams that end with their reader", async () => {
   await using system = new ActorSystem();
-  const page = observer(system);
+  const page = observe(system);
   await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, page);
   using _streams = page;
+  const headers = SIGNED_IN;
   const base = `http://127.0.0.1:${server.addr.port}`;
-  assertEquals((await (await fetch(`${base}/state`)).json() as ObserverState).system.actors, 0);
-  assertMatch(await (await fetch(base)).text(), /^<!doctype html>/i);
+  assertEquals((await (await fetch(`${base}/state`, { headers })).json() as ObserverState).system.actors, 0);
+  assertMatch(await (await fetch(base, { headers })).text(), /^<!doctype html>/i);
   const gone = new AbortController();
   const streams = await Promise.all(
-    Array.from({ length: 32 }, () => fetch(`${base}/events`, { signal: gone.signal })),
+    Array.from({ length: 32 }, () => fetch(`${base}/events`, { headers, signal: gone.signal })),
   );
   for (const stream of streams) assertEquals(stream.status, 200);
-  const more = await fetch(`${base}/events`);
+  const more = await fetch(`${base}/events`, { headers });
   assertEquals([more.status, await more.text()], [503, "Too many viewers: try again later\n"]);
   gone.abort();
   for (const { body } of streams) await assertRejects(() => body!.getReader().closed);
   // There is room again as soon as the server has seen that they are gone.
-  let next = await fetch(`${base}/events`);
-  for (; next.status === 503; next = await fetch(`${base}/events`)) await next.body?.cancel();
+  let next = await fetch(`${base}/events`, { headers });
+  for (; next.status === 503; next = await fetch(`${base}/events`, { headers })) await next.body?.cancel();
   const events = eventsOf(next);
   assertEquals((await events.next()).value![0], "state");
   await events.return(undefined);
@@ -283,20 +284,20 @@ Deno.test("observer refuses foreign Host headers and malformed requests over a r
     const text = await new Response(connection.readable).text();
     return text.split(" ")[1];
   };
-  assertEquals(await statusOf(["GET /state HTTP/1.1", `Host: 127.0.0.1:${server.addr.port}`]), "200");
-  assertEquals(await statusOf(["GET /state HTTP/1.1", "Host: evil.example"]), "403");
-  assertEquals(await statusOf(["GET http://evil.example/state HTTP/1.1", "Host: localhost"]), "403");
-  assertEquals(await statusOf(["GET /../../etc/passwd HTTP/1.1", "Host: localhost"]), "303");
+  assertEquals(await statusOf(["GET /metrics HTTP/1.1", `Host: 127.0.0.1:${server.addr.port}`]), "200");
+  assertEquals(await statusOf(["GET /metrics HTTP/1.1", "Host: evil.example"]), "403");
+  assertEquals(await statusOf(["GET http://evil.example/metrics HTTP/1.1", "Host: localhost"]), "403");
+  assertEquals(await statusOf(["GET /../../etc/passwd HTTP/1.1", "Host: localhost"]), "403");
   assertEquals(await statusOf([`GET /state?${"a".repeat(20_000)} HTTP/1.1`, "Host: localhost"]), "414");
-  assertEquals(await statusOf(["GET /state HTTP/1.1", "Host: localhost", "Sec-Fetch-Site: cross-site"]), "403");
+  assertEquals(await statusOf(["GET /metrics HTTP/1.1", "Host: localhost", "Sec-Fetch-Site: cross-site"]), "403");
   // A host that is none.
-  assertMatch((await statusOf(["GET /state HTTP/1.1", "Host: a b"]))!, /^40[03]$/);
+  assertMatch((await statusOf(["GET /metrics HTTP/1.1", "Host: a b"]))!, /^40[03]$/);
 });
 
 Deno.test("a browser reaches the observer and its sign-in form without a trailing slash, which frameworks remove", async () => {
   await using stage = new Stage();
   const token = "0123456789abcdef";
-  using page = observer(stage.system, { clock: stage.clock, token });
+  using page = observe(stage.system, { clock: stage.clock, token });
   for (const [authorization, part] of [[`Bearer ${token}`, "observer.js"], ["", "Sign in"]] as const) {
     const open = (path: string) =>
       page(new Request(`http://localhost${path}`, { headers: { authorization, accept: "text/html" } }));
@@ -312,7 +313,7 @@ Deno.test("a node with an observer still logs a lost name and a dropped tell", a
   const { clock } = cluster;
   const [first] = await cluster.start("first");
   const second = new ClusterNode("second", "second:7000", { clock, transport: cluster.hosts.of("second") });
-  using _page = observer(cluster.system, { cluster: second, clock });
+  using _page = observe(cluster.system, { cluster: second, clock });
   for (const node of [first!, second]) {
     node.registerActor("leader", "Leader");
     await clock.advance(20);

@@ -6,7 +6,7 @@ import { type Observer, observer, type ObserverOptions } from "../../../cluster/
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { Actor, ActorSystem, type Message } from "../../../mod.ts";
 import { DurableActor, Entities, entity, MemoryStore } from "../../../src/durable/mod.ts";
-import { get, stateOf } from "../../support/observer.ts";
+import { get, stateOf, TOKEN } from "../../support/observer.ts";
 
 interface Visit extends Message {
   type: "visit";
@@ -34,7 +34,7 @@ function setUp({ isStored = true } = {}) {
       else entities.hostInMemory(Counters, () => new Room());
       system.spawn(() => new Room(), { name: `room-of-${host}` });
       const observe = (options?: ObserverOptions) =>
-        observer(system, { cluster: node, clock: process.clock, history: true, ...options });
+        observer(system, { cluster: node, token: TOKEN, clock: process.clock, history: true, ...options });
       return { node, entities, observe };
     });
   async function visitMany(entities: Entities): Promise<void> {

@@ -86,7 +86,7 @@ async function shop(options: object = OPEN) {
   const entities = await Entities.open(system, { store: new MemoryStore({ forgets: false }) });
   const world = { isBroken: true };
   host(entities, world);
-  const page = observer(system, { clock, ...options });
+  const page = observer(system, { clock, token: TOKEN, ...options });
   const repairs: string[] = [];
   const following = (async () => {
     for await (const event of entities.events) {
@@ -613,7 +613,7 @@ Deno.test("troubles.json lists the unfinished workflows of a kind that is no lon
   await clock.advance(1_500);
   await before.close();
   await using entities = await Entities.open(system, { store });
-  using page = observer(system, { clock });
+  using page = observer(system, { clock, token: TOKEN });
   const { read } = client(page, (promise) => promise);
   const { total, groups, gaps } = await read("troubles.json");
   assertEquals([total, fieldsOf(groups, "source", "kind", "count"), gaps], [7, ["unhosted order 7"], []]);

@@ -4,8 +4,8 @@ import type { ActorState } from "../../../cluster/observer/state.ts";
 import { type Tree, treeOf } from "../../../cluster/observer/tree.ts";
 import { Actor, ActorSystem, type Addr, type Context, type Message, SupervisorStrategy } from "../../../mod.ts";
 import { Inspection } from "../../../src/inspection.ts";
-import { observer, type ObserverState } from "../../../cluster/observer/mod.ts";
 import { treeRows } from "../../../cluster/observer/page/script/tree_model.js";
+import { observe, stateOf } from "../../support/observer.ts";
 import { act, boom, type Do, hang, parentOf, Stage } from "../../support/scripted.ts";
 
 /** Spawns children by the number of each level, and those of the next level below each. */
@@ -137,15 +137,10 @@ class Parent extends Actor<Grow> {
   }
 }
 
-async function stateOf(page: ReturnType<typeof observer>): Promise<ObserverState> {
-  const info = { remoteAddr: { transport: "tcp" as const, hostname: "127.0.0.1", port: 1 } };
-  return await (await page(new Request("http://localhost/state"), info)).json();
-}
-
 Deno.test("the observer shows a failure at the actor that failed, also where long names end alike", async () => {
   const failed = Promise.withResolvers<void>();
   await using system = new ActorSystem({ onUnobservedFailure: () => failed.resolve() });
-  using page = observer(system);
+  using page = observe(system);
   const query = `?session=${"x".repeat(500)}`;
   const strategy = SupervisorStrategy.resume;
   const broken = system.spawn(() => new Page(), { name: `shop.example${query}`, strategy });
@@ -158,7 +153,7 @@ Deno.test("the observer shows a failure at the actor that failed, also where lon
 
 Deno.test("each row of the observer's tree has a key of its own, whatever the names of actors hold", async () => {
   await using system = new ActorSystem();
-  using page = observer(system);
+  using page = observe(system);
   for (const name of ["a\nmore", "more ", "a\n1", "more a"]) system.spawn(() => new Page(), { name });
   await system.spawn(() => new Parent(), { name: "a" }).send({ type: "grow" });
   const state = await stateOf(page);

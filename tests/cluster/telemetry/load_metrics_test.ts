@@ -2,7 +2,6 @@
 
 import { assertAlmostEquals, assertEquals, assertRejects } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
-import { observer } from "../../../cluster/observer/mod.ts";
 import { startTelemetry } from "../../../cluster/telemetry/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { ActorSystem, type Clock, MailboxFullError } from "../../../mod.ts";
@@ -13,7 +12,7 @@ import { FaultyStore } from "../../src/durable/faulty_store.ts";
 import { Process } from "../../src/durable/scripted.ts";
 import { upTo, Worker, Workers } from "../../src/durable/workers.ts";
 import { heavyTest, longTest } from "../../support/long.ts";
-import { get } from "../../support/observer.ts";
+import { get, observe } from "../../support/observer.ts";
 import { MemoryTelemetry } from "../../support/otel.ts";
 import { parkAll } from "../../support/parking.ts";
 import { recordLog } from "../../support/recorded_log.ts";
@@ -37,7 +36,7 @@ class Monitors implements Disposable {
   readonly #telemetry = startTelemetry({ spans: false });
 
   async scrape({ system }: Entities, series: string): Promise<number> {
-    using page = observer(system, { history: false });
+    using page = observe(system, { history: false });
     const lines = (await (await get(page, "/metrics")).text()).split("\n");
     return Number(lines.find((line) => line.startsWith(`cinema_${series} `))?.split(" ")[1]);
   }
@@ -45,7 +44,7 @@ class Monitors implements Disposable {
   /** A figure on which all three must agree. */
   async read(entities: Entities, figure: keyof typeof NAMES): Promise<number> {
     const [series, metric] = NAMES[figure];
-    using page = observer(entities.system, { history: false });
+    using page = observe(entities.system, { history: false });
     const value = (await (await get(page, "/state")).json()).durable[figure];
     assertEquals(Object.values(this.otel.metric(`cinema.${metric}`)), [[value]]);
     assertEquals(await this.scrape(entities, series), value);
