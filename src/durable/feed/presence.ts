@@ -9,6 +9,7 @@ import { PRESENCE_GRACE_MS } from "./limits.ts";
 import type { FeedInterest } from "./protocol.ts";
 import type { Sink } from "./reader.ts";
 import { type PresenceDelta, type PresenceEntries, type PresenceEntry, PresenceList } from "./presence_list.ts";
+import { oncePerTab, type SubscribedTab, subscriptionIdOf } from "./presence_tabs.ts";
 
 /** A complete presence list, or a delta to it. `count` includes entries beyond the list's size limit. */
 export interface PresenceChange {
@@ -20,6 +21,7 @@ export interface PresenceChange {
 
 /** Receives the complete presence list first, and then deltas. */
 export interface PresenceSink extends Sink {
+  readonly tab?: SubscribedTab;
   presence(change: PresenceChange): void;
 }
 
@@ -87,8 +89,7 @@ export class Presence {
 
   /** Returns the complete list, as the subscribers currently see it. */
   whole(): PresenceChange {
-    const { set, count } = this.#deliveredList.whole();
-    return { isWhole: true, set, gone: [], count };
+    return changeForReaders(this.#deliveredList.whole());
   }
 
   /** Sends the complete list to the subscribers that have not received it yet. */
@@ -124,13 +125,22 @@ export class Presence {
       entries: this.#retainedEntries,
       count: this.#retainedEntries.size,
     }];
-    const changed = this.#deliveredList.setToUnion(lists);
+    const changed = this.#deliveredList.setToUnion([oncePerTab(lists)]);
     if (changed !== undefined) {
-      const change = { isWhole: false, set: changed.set, gone: changed.gone, count: changed.count };
+      const change = changeForReaders(changed);
       for (const [sink, hasInitialList] of this.sinks) if (hasInitialList) sink.presence(change);
     }
     this.sendInitialList();
   }
+}
+
+function changeForReaders({ base, set, gone, count }: PresenceDelta): PresenceChange {
+  return {
+    isWhole: base === undefined,
+    set: set.map(([id, text]) => [subscriptionIdOf(id), text]),
+    gone: gone.map(subscriptionIdOf),
+    count,
+  };
 }
 
 /** Returns the JSON of a presence value, or throws if it is too long. */

@@ -1,4 +1,4 @@
-// A presence value whose call has failed. In virtual time.
+// A tab's presence through failed calls and lost connections. In virtual time.
 
 import { assertEquals } from "@std/assert";
 import { Rooms } from "../kinds.ts";
@@ -57,4 +57,57 @@ Deno.test("a presence whose check has failed is not sent again when the list cha
   collect(site.page("bob").at("room", "lobby").presence());
   await site.clock.advance(2_000);
   assertEquals({ checks, total: lists.at(-1).total }, { checks: 1, total: 2 });
+});
+
+for (const [first, second] of [["a", "a"], ["a", "b"], ["b", "a"]] as const) {
+  Deno.test(`a tab that moves from ${first} to ${second} after a silent cut is listed once, with its new value`, async () => {
+    await using site = await Site.open();
+    const apis = { a: site.api, b: await site.start("b") };
+    site.api = apis[first];
+    const lists = collect(site.page("bob").at("room", "lobby").presence());
+    const page = site.page("ada");
+    const room = page.at("room", "lobby");
+    collect(room.presence());
+    await site.run(room.setPresence("typing" as never));
+    site.api = apis[second];
+    // Only the page notices that its socket has gone.
+    const wire = page.wires[0]!;
+    wire.close = () => {};
+    wire.onclose!({ code: 1006, reason: "" } as never);
+    await site.run(room.setPresence("idle" as never));
+    await site.clock.advance(1_000);
+    assertEquals(lists.at(-1).values.toSorted(), ["ada idle", "bob"]);
+    await site.clock.advance(60_000);
+    assertEquals(lists.at(-1).values.toSorted(), ["ada idle", "bob"]);
+    assertEquals(Math.max(...lists.map(({ total }) => total)), 2);
+  });
+}
+
+Deno.test("a tab with two streams is listed once until both have ended, and a user's second tab is listed too", async () => {
+  await using site = await Site.open();
+  const lists = collect(site.page("ada").at("room", "lobby").presence());
+  const room = site.page("ada").at("room", "lobby");
+  const readers = [room.presence().getReader(), room.presence().getReader()];
+  await site.run(Promise.all(readers.map((reader) => reader.read())));
+  const totals = [];
+  for (const reader of readers.toReversed()) {
+    await site.clock.advance(1_000);
+    totals.push(lists.at(-1).total);
+    await reader.cancel();
+  }
+  await site.clock.advance(1_000);
+  assertEquals([...totals, lists.at(-1).total], [2, 2, 1]);
+});
+
+Deno.test("a stream that begins while setPresence is in flight does not bring the old value back", async () => {
+  await using site = await Site.open();
+  const room = site.page("ada", { clock: site.clock, down: 10_000, up: 10_000, latencyMs: 50 }).at("room", "lobby");
+  const lists = collect(room.presence());
+  await site.run(room.setPresence("typing" as never));
+  const isSet = room.setPresence("idle" as never);
+  await site.clock.advance(30);
+  collect(room.presence());
+  await site.run(isSet);
+  await site.clock.advance(2_000);
+  assertEquals(lists.at(-1), { values: ["ada idle"], total: 1 });
 });
