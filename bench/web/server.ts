@@ -10,7 +10,7 @@ import process from "node:process";
 import { delay } from "@std/async";
 import { ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, SqliteStore } from "@cinema/cinema/durable";
-import { type Gateway, gateway, type GatewayUser, type StandardSchema } from "@cinema/cinema/web";
+import { type Gateway, gateway, type GatewayUser, type SocketListener, type StandardSchema } from "@cinema/cinema/web";
 
 interface Say extends Message {
   type: "say";
@@ -62,13 +62,22 @@ function queuedLogins(perSecond: number): (id: string) => Promise<GatewayUser> {
   };
 }
 
+/** Deno's own upgrade, so that both sides have the same sockets. It is only safe because all clients are ours. */
+function upgrade(request: Request, listener: SocketListener): Response {
+  const { socket, response } = Deno.upgradeWebSocket(request, { protocol: "cinema.1", idleTimeout: 0 });
+  socket.onopen = () => listener.open(socket);
+  socket.onmessage = ({ data }) => listener.message(data);
+  socket.onclose = () => listener.closed();
+  return response;
+}
+
 async function openGateway(file: string): Promise<Handler> {
   const entities = await Entities.open(new ActorSystem(), { store: await SqliteStore.open(file) });
   entities.host(Rooms, () => new Room(new Log()));
   let api = gatewayOf(entities, (id) => ({ id }));
   return (request) => {
     const [, loginsPerSecond] = request.url.split("/deploy?");
-    if (loginsPerSecond === undefined) return api.fetch(request);
+    if (loginsPerSecond === undefined) return api.fetch(request, upgrade);
     const old = api;
     api = gatewayOf(entities, queuedLogins(Number(loginsPerSecond)));
     return old.close().then(() => new Response());

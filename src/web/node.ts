@@ -46,6 +46,8 @@ export interface NodeWritable {
 
 /** The part of a `WebSocketServer` of `ws` that a gateway uses. */
 export interface NodeSocketServer {
+  /** The server's options, in which the gateway sets its limits. A wrapper without them must set its own. */
+  readonly options?: { maxPayload?: number | undefined; closeTimeout?: number | undefined };
   /** Completes a handshake. */
   handleUpgrade(
     request: never,
@@ -107,13 +109,18 @@ export interface NodeOptions {
 interface UpgradeSocket extends NodeWritable {
   readonly server?: { listenerCount(event: "upgrade"): number };
   readonly bytesWritten?: number;
+  pause?(): unknown;
 }
+
+/** How long a client has to confirm a close. With the 30 s of `ws`, a client without network would delay a shutdown. */
+const CLOSE_TIMEOUT_MS = 3_000;
 
 /**
  * Adapts a gateway to a `node:http` server, or to a framework such as Express.
  *
  * @param api The gateway, from {@linkcode gateway}.
- * @param sockets A `WebSocketServer` of the package `ws`, created with `noServer: true` and a `maxPayload`.
+ * @param sockets A `WebSocketServer` of the package `ws`, created with `noServer: true`. The gateway sets its
+ * `maxPayload` and `closeTimeout`, so use it for no other sockets.
  * @param options The mount path.
  * @returns Listeners for the server's `"request"` and `"upgrade"` events.
  * @throws {TypeError} If `path` does not begin with a slash.
@@ -129,7 +136,7 @@ interface UpgradeSocket extends NodeWritable {
  *
  * await using entities = await Entities.open();
  * await using api = gateway(entities, { origins: [], authenticate: () => ({ id: "ada" }), kinds: () => ({}) });
- * // In your program, this is `new WebSocketServer({ noServer: true, maxPayload: api.limits.frameBytes })`.
+ * // In your program, this is `new WebSocketServer({ noServer: true })`.
  * const sockets: NodeSocketServer = { handleUpgrade() {} };
  * const { request, upgrade } = nodeHandlers(api, sockets, { path: "/api" });
  * await using server = createServer(request).on("upgrade", upgrade).listen(0, "127.0.0.1");
@@ -178,8 +185,13 @@ export function nodeHandlers(
         let isUpgraded = false;
         const response = await api.fetch(requestOf(incoming), (_, listener) => {
           raw.on("close", () => listener.closed());
+          if (sockets.options !== undefined) {
+            sockets.options.maxPayload = api.limits.frameBytes;
+            sockets.options.closeTimeout = CLOSE_TIMEOUT_MS;
+          }
           sockets.handleUpgrade(incoming as never, raw as never, head as never, (socket) => {
-            socket.on("error", ignore("The socket closes after any error"));
+            // The socket closes after any error. Until then, `ws` resumes reading, and its garbage can exceed 100 MB.
+            socket.on("error", () => backgroundClock.schedule(0, () => (raw as UpgradeSocket).pause?.()));
             socket.on("message", (data, isBinary) => listener.message(isBinary ? data : String(data)));
             listener.open(socket);
           });

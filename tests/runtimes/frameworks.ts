@@ -59,14 +59,14 @@ const PROBED_NODE = "node --import ./probe.ts";
 
 /**
  * How the table of shutdowns starts each server. The page says that `deno serve` and Next.js cut open requests off.
- * SvelteKit and Next.js accept no WebSocket.
+ * Those two, `Deno.serve` and SvelteKit accept no WebSocket.
  */
 const STOPPING: Record<string, Omit<Row, "limitMs">> = {
   "deno serve": {
     command: "deno serve -A --host 127.0.0.1 --port $PORT probed_serve.ts",
-    except: ["an open request"],
+    except: ["an open request", "a silent WebSocket"],
   },
-  "Deno.serve": { command: "deno run -A probed_deno.ts" },
+  "Deno.serve": { command: "deno run -A probed_deno.ts", except: ["a silent WebSocket"] },
   "Hono": { command: `${PROBED_NODE} hono.ts` },
   "Express": { command: `${PROBED_NODE} express.ts` },
   "NestJS": { command: `${PROBED_NODE} dist/nest.js`, raisesSignal: true },
@@ -140,7 +140,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
     await t.step(server, async () => {
       await using _ = project.serve(`node ${server}.ts`);
       const mode = server === "express" ? "strict" : "";
-      await approves(...["none", "httpTransport", "fallbackTransport"].map((transport) => `${transport} ${mode}`));
+      await approves(...["none", "httpTransport"].map((transport) => `${transport} ${mode}`));
     });
   }
   await t.step("Express serves the gateway and the observer behind common middleware", async () => {
@@ -188,7 +188,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
     await builds("npx next build");
     await serves("NEXT_MANUAL_SIG_HANDLE=true node_modules/.bin/next start --hostname 127.0.0.1", "httpTransport");
     await using _ = project.serve("npx next start --hostname 127.0.0.1");
-    await approves("httpTransport", "fallbackTransport");
+    await approves("httpTransport", "none");
     assertStringIncludes(await (await fetch(`http://127.0.0.1:${port}`)).text(), "<p>Connecting</p>");
   });
   const probed = `import "./probe.ts";\n${files["serve.ts"]}`;

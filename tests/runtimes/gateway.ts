@@ -57,7 +57,8 @@ export async function testGateway(project: Project): Promise<void> {
   for await (const text of stream) if ((events += text).includes("Again")) break;
   assertEquals(events.match(/Hello|Again/g), ["Hello", "Again"]);
 
-  // The runtimes that can, refuse a large frame themselves.
+  // On `Deno.serve`, a gateway takes no WebSockets. The other runtimes refuse a large frame themselves.
+  if (name === "Deno") return;
   for (
     const [frame, codes] of [
       ['{"op":"hello"}', [4401]],

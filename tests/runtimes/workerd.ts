@@ -8,6 +8,7 @@ import { ACTOR_PROGRAMS, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 import { CHECKS } from "./workerd/checks.ts";
 import { openGateway } from "./workerd/gateway.ts";
+import { upgradeOnDeno } from "../support/deno_upgrade.ts";
 
 const PACKAGES = "workerd@1.20261217.1 esbuild";
 
@@ -83,7 +84,10 @@ export async function testWorkerd(t: Deno.TestContext, project: Project): Promis
   const results = await bundle(project);
   await using entities = await Entities.open();
   const api = openGateway(entities);
-  await using gateway = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, api.fetch);
+  await using gateway = Deno.serve(
+    { hostname: "127.0.0.1", port: 0, onListen: () => {} },
+    (request) => api.fetch(request, upgradeOnDeno),
+  );
   // The gateway's streams must end first, or the server would wait for them.
   await using _ = api;
 

@@ -24,7 +24,7 @@ export const api = gateway(entities, {
 
 const html = `<button>Order tea</button> <output></output> <script type="module" src="/page.js"></script>`;
 const script = readFileSync("page.js");
-const handlers = nodeHandlers(api, new WebSocketServer({ noServer: true, maxPayload: api.limits.frameBytes }));
+const handlers = nodeHandlers(api, new WebSocketServer({ noServer: true }));
 const server = createServer((request, response) => {
   if (request.url!.startsWith("/api")) return handlers.request(request, response);
   const [body, type] = request.url === "/page.js" ? [script, "javascript"] : [html, "html"];

@@ -9,6 +9,7 @@ import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow }
 import { gateway } from "@cinema/cinema/web";
 import { z } from "zod";
 import { respond, type Scripts } from "./site.ts";
+import { upgradeOnDeno } from "../../support/deno_upgrade.ts";
 
 const [port, folder, acceptsSockets] = Deno.args;
 
@@ -91,7 +92,7 @@ const scripts: Scripts = JSON.parse(await Deno.readTextFile(`${folder}/scripts.j
 Deno.serve({ hostname: "127.0.0.1", port: Number(port), onListen: () => console.log("Ready") }, (request) => {
   const { pathname } = new URL(request.url);
   if (request.headers.has("upgrade") && acceptsSockets !== "true") return new Response(null, { status: 400 });
-  if (pathname.startsWith("/api")) return api.fetch(request);
+  if (pathname.startsWith("/api")) return api.fetch(request, upgradeOnDeno);
   if (pathname === "/release") released.resolve();
   const response = respond(request, scripts);
   response.headers.set("set-cookie", "visitor=ada; HttpOnly; SameSite=Lax; Path=/");

@@ -8,6 +8,7 @@ import { gateway } from "@cinema/cinema/web";
 import { assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
 import { bundle } from "../bundle.ts";
+import { upgradeOnDeno } from "../../support/deno_upgrade.ts";
 
 const TOKEN_LIFETIME_MS = 2_000;
 
@@ -43,7 +44,7 @@ export async function followThroughLateToken(page: Page, transport: "socket" | "
     { hostname: "127.0.0.1", port: 0, onListen() {} },
     (request): Promise<Response> | Response => {
       const { pathname } = new URL(request.url);
-      if (pathname === "/api") return api.fetch(request);
+      if (pathname === "/api") return api.fetch(request, upgradeOnDeno);
       if (pathname === "/page.js") return new Response(script, { headers: { "content-type": "text/javascript" } });
       return new Response(html, { headers: { "content-type": "text/html" } });
     },

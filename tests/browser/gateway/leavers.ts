@@ -10,6 +10,7 @@ import { chromium } from "playwright-core";
 import { bundle } from "../bundle.ts";
 import { chromiumArgs, findChromium } from "../chromium.ts";
 import { PATIENCE_MS } from "../world.ts";
+import { upgradeOnDeno } from "../../support/deno_upgrade.ts";
 
 /** It knocks whenever its subscription begins, and tells the room when it hears the knock. */
 const SCRIPT = `
@@ -67,7 +68,7 @@ export async function leaveAndReturn(transport: "socket" | "http"): Promise<stri
     { hostname: "127.0.0.1", port: 0, onListen() {} },
     (request): Promise<Response> | Response => {
       const { pathname } = new URL(request.url);
-      if (pathname === "/api") return api.fetch(request);
+      if (pathname === "/api") return api.fetch(request, upgradeOnDeno);
       const html = pathname === "/room" ? `<script type="module">${script}</script>` : "Elsewhere";
       return new Response(html, { headers: { "content-type": "text/html" } });
     },

@@ -13,6 +13,7 @@ import { Answers } from "../../../examples/web/answers.ts";
 import { openApi } from "../../../examples/web/api.ts";
 import { serveFile } from "../../../examples/web/files.ts";
 import { Log, Room, Rooms } from "../../../examples/web/rooms.ts";
+import { upgradeOnDeno } from "../../support/deno_upgrade.ts";
 
 const [database = "", origin = "", id = "", ...seeds] = Deno.args;
 {
@@ -26,7 +27,8 @@ const [database = "", origin = "", id = "", ...seeds] = Deno.args;
   const api = openApi(entities, [origin]);
   Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: ({ port }) => console.log(port, node.addr) },
-    (request) => new URL(request.url).pathname.startsWith("/api") ? api.fetch(request) : serveFile(request),
+    (request) =>
+      new URL(request.url).pathname.startsWith("/api") ? api.fetch(request, upgradeOnDeno) : serveFile(request),
   );
   await Deno.stdin.readable.pipeTo(new WritableStream());
   await api.close();

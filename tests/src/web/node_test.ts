@@ -7,6 +7,7 @@ import { type AddressInfo, connect, type Socket } from "node:net";
 import { ActorSystem } from "../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../src/durable/mod.ts";
 import { gateway, nodeHandlers, type NodeOptions } from "../../../src/web/mod.ts";
+import { connect as connectClient } from "../../../src/web/browser/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { schema } from "./kinds.ts";
 
@@ -33,6 +34,7 @@ async function open() {
   }));
   let count = 0;
   return {
+    api,
     /** How many requests have reached the gateway. */
     requests: () => requests,
     handlers: (options?: NodeOptions, name = "gateway") =>
@@ -200,4 +202,39 @@ Deno.test("with the path option, a gateway handles only requests at or below tha
   });
   assertEquals(await site.start(await site.listen(mounted), "2", { path: "/api" }), 2);
   assertThrows(() => site.handlers({ path: "api" }), TypeError, 'write a path such as "/api"');
+});
+
+Deno.test("nodeHandlers sets the limits of its WebSocketServer before each handshake", async () => {
+  await using site = await open();
+  const options = { maxPayload: 100 * 2 ** 20, closeTimeout: 30_000 };
+  let seen: unknown;
+  const { upgrade } = nodeHandlers(site.api, {
+    options,
+    handleUpgrade(_, socket) {
+      seen = { ...options };
+      take(socket, "gateway");
+    },
+  });
+  const socket = new WebSocket(
+    `ws://127.0.0.1:${await site.listen(createServer().on("upgrade", upgrade))}`,
+    "cinema.1",
+  );
+  await new Promise((resolve) => socket.onclose = resolve);
+  assertEquals(seen, { maxPayload: site.api.limits.frameBytes, closeTimeout: 3_000 });
+});
+
+Deno.test("on Deno.serve, a gateway refuses a WebSocket, and the default client connects without a retry", async () => {
+  await using site = await open();
+  await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, site.api.fetch);
+  await using _streams = site.api;
+  const headers = { "upgrade": "websocket", "sec-websocket-protocol": "cinema.1" };
+  const refused = await site.api.fetch(new Request("http://localhost/", { headers }));
+  assertEquals(refused.status, 400);
+  assertStringIncludes(await refused.text(), "nodeHandlers()");
+
+  const retries: Error[] = [];
+  const url = `http://127.0.0.1:${server.addr.port}`;
+  const client = connectClient<typeof site.api>(url, "ada", { onRetry: (error) => retries.push(error) });
+  const isStarted = await client.at("echo", "1").start("hello").finally(client.close);
+  assertEquals({ isStarted, retries }, { isStarted: true, retries: [] });
 });

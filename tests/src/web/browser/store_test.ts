@@ -42,7 +42,7 @@ Deno.test("streamStore() exposes the value, connection status and error of each 
   page.wires.at(-1)!.cut();
   await settle(site);
   assertEquals([all("value"), all("status")], [values, stores.map(() => "connecting")]);
-  for (const error of all("error")) assertStringIncludes(error!.message, "Cannot connect to /api");
+  for (const error of all("error")) assertStringIncludes(error!.message, "The connection was lost");
 
   site.api = api;
   await site.clock.advance(5_000);
