@@ -43,7 +43,7 @@ type Call = (options: never) => unknown;
 /** Calls by name, each with one of its options. The option is left out if the call takes none. */
 type Calls = Record<string, readonly [call: Call, option?: string]>;
 
-/** Checks that each call refuses a misspelling of its option and names the right one, and refuses what is no options. */
+/** Checks that each call corrects a misspelling of its option, and refuses values that are not options. */
 async function assertRefused(calls: Calls, run = <T>(promise: Promise<T>): Promise<T> => promise): Promise<void> {
   const errorOf = (call: Call, given: unknown): Promise<string> =>
     run(Promise.try(call, given as never).then(() => "accepted", (error) => `${error?.cause ?? error}`));
