@@ -348,7 +348,7 @@ test("a schedule rejects invalid options and stays unchanged", async () => {
         [{ ...hourly, timezone: "Europe/Berlin" }, '"timezone": use timeZone'],
         [{ ...hourly, busy: "queue" }, "busy must be one of"],
         [{ ...hourly, input: "x".repeat(20_000) }, "the limit is 16384"],
-        ["0 * * * *", "must be strings"],
+        ["0 * * * *", "any of cron"],
       ] as const
     ) await assertRejects(() => schedule.set(options as never), Error, text);
     await assertRejects(() => schedule.trigger(), Rejection, "set() it first");
