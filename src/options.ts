@@ -110,9 +110,8 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
   /**
    * The time in milliseconds without a message after which the actor and its children stop, as if it had called
    * `ctx.stop()`. Use it for actors that are created on demand. Stream items and termination notices count as messages;
-   * the actor's own timer ticks do not. An actor with a running handler, a piped promise or an unsettled
-   * {@linkcode LateReply} is not idle, and gets another full timeout. So an interval with an async handler can keep its
-   * actor alive, if the timeout is a multiple of that interval.
+   * the actor's own timer ticks do not. An actor with a running handler, a pending `ctx.runLater()`, a piped promise or
+   * an unsettled {@linkcode LateReply} is not idle. An interval does not keep an actor alive.
    *
    * A message that comes after the stop is not lost silently: its sender gets `"closed"`. The timeout must be > 0.
    *

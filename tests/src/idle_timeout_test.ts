@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { type Context, LateReply, MailboxClosedError, SupervisorStrategy } from "../../mod.ts";
+import { type Context, LateReply, MailboxClosedError, SupervisorStrategy, whenIdle } from "../../mod.ts";
 import { act, boom, type Do, Stage } from "../support/scripted.ts";
 
 Deno.test("idleTimeout stops an idle actor, counting from the end of its last message", async () => {
@@ -47,6 +47,34 @@ Deno.test("idleTimeout ignores timer ticks, but stream items and a pending LateR
   assertEquals(await answer, "at last");
   await clock.advance(100);
   assertEquals(owing.isAlive, false);
+});
+
+Deno.test("idleTimeout stops an actor whose async interval divides the timeout", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a", {}, { idleTimeout: 100 });
+  await addr.send(act((ctx) => void ctx.runInterval(50, act((ctx) => ctx.sleep(20)))));
+  await stage.clock.advance(175);
+  assertEquals(addr.isAlive, false);
+});
+
+Deno.test("idleTimeout waits for a chain of runLater, but not for a cancelled one", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a", {}, { idleTimeout: 100 });
+  let pages = 0;
+  const next: Do = act((ctx) => void (++pages < 3 && ctx.runLater(250, next)));
+  await addr.send(act((ctx) => ctx.runLater(10_000, next).cancel()));
+  await addr.send(next);
+  await stage.clock.advance(501);
+  assertEquals({ pages, isAlive: addr.isAlive }, { pages: 3, isAlive: false });
+});
+
+Deno.test("a pending runLater delays neither whenIdle() nor a drain", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a", {}, { idleTimeout: 100 });
+  await addr.send(act((ctx) => void ctx.runLater(10_000, act(boom))));
+  assertEquals(await whenIdle(addr), true);
+  await stage.system.shutdown({ drain: true });
+  assertEquals({ now: stage.clock.now(), isAlive: addr.isAlive }, { now: 0, isAlive: false });
 });
 
 Deno.test("idleTimeout does not stop an actor during its restart backoff, and leaks no timer", async () => {

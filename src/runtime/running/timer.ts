@@ -27,9 +27,10 @@ export interface TimerHost {
  * unhandled.
  */
 export class Timer implements TimerHandle, Turn {
+  /** Undefined for a one-off timer. */
+  readonly everyMs: number | undefined;
   readonly #host: TimerHost;
   readonly #message: AnyMessage;
-  readonly #everyMs: number | undefined;
   readonly #envelope: LocalEnvelope;
   #dueAt: number;
   #timer: ClockTimer | undefined;
@@ -41,7 +42,7 @@ export class Timer implements TimerHandle, Turn {
   constructor(host: TimerHost, message: AnyMessage, ms: number, everyMs?: number) {
     this.#host = host;
     this.#message = message;
-    this.#everyMs = everyMs;
+    this.everyMs = everyMs;
     this.#envelope = new LocalEnvelope(message, 0, undefined, this);
     this.#dueAt = host.clock.now() + ms;
     this.#timer = host.clock.schedule(ms, () => this.#fire());
@@ -73,14 +74,14 @@ export class Timer implements TimerHandle, Turn {
   /** Handles the tick. */
   run(incarnation: Incarnation): unknown {
     if (this.#isOver) return undefined;
-    if (this.#everyMs === undefined) this.cancel();
+    if (this.everyMs === undefined) this.cancel();
     return runThen(() => incarnation.handle(this.#message), () => {
       this.#pending--;
     });
   }
 
   #fire(): void {
-    if (this.#everyMs !== undefined) this.#repeat(this.#everyMs);
+    if (this.everyMs !== undefined) this.#repeat(this.everyMs);
     // Fake time can jump over many ticks before the actor has had a chance to run. That does not make the actor slow.
     if (this.#pending > 0 && (this.#host.isBusy || !isFaked(this.#host.clock))) return;
     this.#pending++;
