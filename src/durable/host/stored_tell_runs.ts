@@ -1,0 +1,96 @@
+/**
+ * Keeps an in-memory actor from getting a stored tell again because its handler outlasts the delivery.
+ *
+ * The end of a delivery, by its timeout or its signal, takes back a tell that is still queued. Once the handler has
+ * begun, it ends only the sender's wait: the next delivery joins the run, or gets its result.
+ * @module
+ */
+
+import type { Clock } from "../../base/clock.ts";
+import { onAbort } from "../../base/waiting/abort_listeners.ts";
+import { ignore } from "../../base/waiting/ignore.ts";
+import { AskTimeoutError } from "../../errors/ask_timeout_error.ts";
+import type { OpenAsk } from "../../runtime/sending/delivery.ts";
+import type { EntitySendOptions } from "./loaded_actors.ts";
+
+/** How many runs a shard remembers. A sender that has given up a tell never collects its result. */
+const RUNS_MAX = 10_000;
+
+/** A stored tell that has been passed to its actor. */
+interface TellRun {
+  readonly result: Promise<unknown>;
+  /** Whether its handler has been called. */
+  hasBegun(): boolean;
+  cancel(reason: unknown): void;
+  /** How many deliveries wait for the result. */
+  waiters: number;
+}
+
+/** One delivery of a stored tell. */
+interface TellDelivery {
+  /** The tell's unique name; see `nameOfTell`. */
+  readonly name: string;
+  readonly entityId: string;
+  readonly messageType: string;
+  /** Passes the tell to its actor. */
+  readonly send: (options: EntitySendOptions) => Promise<unknown>;
+}
+
+/** The stored tells to one shard's in-memory actors whose senders have not got a result yet. */
+export class StoredTellRuns {
+  readonly #clock: Clock;
+  readonly #runs: Map<string, TellRun> = new Map();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Returns the result of the tell's run, which it starts unless an earlier delivery has. */
+  async deliver(delivery: TellDelivery, options: EntitySendOptions): Promise<unknown> {
+    const { name, entityId, messageType } = delivery;
+    const { timeout = Infinity, signal } = options;
+    signal?.throwIfAborted();
+    const earlier = this.#runs.get(name);
+    if (earlier !== undefined) options.admitted?.();
+    const run = earlier ?? this.#start(delivery, options);
+
+    let keepsRun = false;
+    const { promise: waitEnded, reject } = Promise.withResolvers<never>();
+    const endWait = (reason: unknown): void => {
+      keepsRun = run.hasBegun();
+      if (!keepsRun && run.waiters === 1) run.cancel(reason);
+      reject(reason);
+    };
+    const expire = (): void => {
+      const about = { target: `/${entityId}`, messageType, timeoutMs: options.wholeTimeout ?? timeout };
+      endWait(new AskTimeoutError({ ...about, started: run.hasBegun(), queued: undefined, busyMs: undefined }));
+    };
+    const timer = timeout === Infinity ? undefined : this.#clock.schedule(timeout, expire);
+    const removeAbortListener = signal && onAbort(signal, () => endWait(signal.reason));
+    run.waiters++;
+    try {
+      return await Promise.race([waitEnded, run.result]);
+    } finally {
+      timer?.cancel();
+      removeAbortListener?.();
+      run.waiters--;
+      if (!keepsRun && run.waiters === 0) this.#runs.delete(name);
+    }
+  }
+
+  #start({ name, send }: TellDelivery, { admitted = () => {} }: EntitySendOptions): TellRun {
+    let ask: OpenAsk | undefined;
+    const stop = new AbortController();
+    const result = send({ timeout: Infinity, signal: stop.signal, admitted, opened: (opened) => ask = opened });
+    result.catch(ignore("The next delivery gets the error"));
+    const run = {
+      result,
+      hasBegun: () => ask?.hasBegun ?? false,
+      cancel: (why: unknown) => stop.abort(why),
+      waiters: 0,
+    };
+    this.#runs.set(name, run);
+    if (this.#runs.size > RUNS_MAX) this.#runs.delete(this.#runs.keys().next().value!);
+    return run;
+  }
+}
