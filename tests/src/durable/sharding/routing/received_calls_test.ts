@@ -1,12 +1,12 @@
 // Calls with an idempotency key to in-memory actors, which their sender's node resends after a lost connection.
 
 import { assertEquals } from "@std/assert";
-import { ask, type ContextOf, LateReply, MethodActor, replyStream, tell } from "@cinema/cinema";
+import { ask, type ContextOf, LateReply, type MessageError, MethodActor, replyStream, tell } from "@cinema/cinema";
 import { entity } from "@cinema/cinema/durable";
 import { RETAINED_REPLY_LIMITS } from "../../../../../src/durable/sharding/limits.ts";
 import type { PeerResponse } from "../../../../../src/durable/sharding/protocol/peer_response.ts";
 import type { RunOptions } from "../../../../../src/durable/sharding/routing/shard_task.ts";
-import { ReceivedCalls } from "../../../../../src/durable/sharding/routing/received_calls.ts";
+import { ReceivedCalls, SENDERS_MAX } from "../../../../../src/durable/sharding/routing/received_calls.ts";
 import { ignore } from "../../../../../src/base/waiting/ignore.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { test } from "../../../../support/pure.ts";
@@ -52,6 +52,10 @@ class Till extends MethodActor {
 }
 const Tills = entity<Till>("till");
 
+function outcomeOf(call: Promise<unknown>): Promise<string> {
+  return call.then(() => "answered", (error: MessageError) => error.outcome);
+}
+
 /** A till on another node. `loseReplies` lets the next requests arrive, and then breaks the connection. */
 async function connected(options: { capacity?: number } = {}) {
   const { sim, sender, host, dialled } = await senderAndHost();
@@ -91,24 +95,59 @@ test("a resent call gets the lost reply as it was, and a resent tell is not hand
   assertEquals(till.sums.total, 102);
 });
 
-test("a resent call is handled again if its lost reply was large, or had a stream", async () => {
+test("a resent call fails as unknown if its lost reply was large, or had a stream", async () => {
   const { sim, till, keyed, loseReplies } = await connected();
-  let calls: Promise<unknown>[] = [];
+  let outcomes: Promise<string>[] = [];
   await loseReplies(() => {
-    const items = ask(keyed).list({ ms: 0 }).then((stream) => Array.fromAsync(stream));
-    calls = [ask(keyed).print({ length: RETAINED_REPLY_LIMITS.replyLength }).then(({ length }) => length), items];
+    outcomes = [ask(keyed).list({ ms: 0 }), ask(keyed).print({ length: RETAINED_REPLY_LIMITS.replyLength })]
+      .map(outcomeOf);
   });
-  assertEquals(await sim.run(Promise.all(calls)), [RETAINED_REPLY_LIMITS.replyLength, [1, 2, 3]]);
-  assertEquals(till.sums.total, 4);
+  assertEquals(await sim.run(Promise.all(outcomes)), ["unknown", "unknown"]);
+  assertEquals(till.sums.total, 2);
 });
 
-test("a resent call is handled if its first attempt was dropped from the mailbox", async () => {
+test("a queued ask keeps its place in the mailbox when its connection is lost", async () => {
   const { sim, till, keyed, local, reset } = await connected();
   await sim.run(tell(local).add({ ms: 500 }));
   const reply = ask(keyed).add({});
   await sim.advance(50);
+  await sim.run(tell(local).add({ ms: 500 }));
   reset();
-  assertEquals(await sim.run(reply), { total: 2 });
+  await sim.advance(600);
+  assertEquals(till.sums.total, 3);
+  await sim.run(reply);
+  await sim.advance(1_000);
+  assertEquals(till.sums.total, 3);
+});
+
+test("a resend fails as unknown if its key has moved, or its node has restarted", async () => {
+  for (const next of ["other", "host", "sender"]) {
+    const { sim, sender, host, start } = await senderAndHost();
+    const till = new Till();
+    host.hostInMemory(Tills, () => till);
+    await sim.advance(2_000);
+    const outcome = outcomeOf(
+      ask(sender.at(Tills, "a", { idempotencyKey: "one" })).add({ ms: 500 }, { timeout: 30_000 }),
+    );
+    await sim.advance(100);
+    sim.crash("host");
+    (next === "sender" ? sender : await start(next)).hostInMemory(Tills, () => till);
+    assertEquals({ outcome: await sim.run(outcome), total: till.sums.total }, { outcome: "unknown", total: 1 }, next);
+  }
+});
+
+test("a resent tell is not handled again on another node", async () => {
+  using _log = recordLog();
+  const { sim, sender, host, start } = await senderAndHost();
+  const till = new Till();
+  host.hostInMemory(Tills, () => till);
+  await sim.run(ask(sender.at(Tills, "a")).add({}));
+  sim.partition(["host"], ["sender"], { isOneWay: true });
+  const result = tell(sender.at(Tills, "a", { idempotencyKey: "one" })).add({});
+  await sim.advance(50);
+  sim.crash("host");
+  (await start("other")).hostInMemory(Tills, () => till);
+  await sim.run(result);
   await sim.advance(1_000);
   assertEquals(till.sums.total, 2);
 });
@@ -141,15 +180,13 @@ test("a late reply that a handler returns after its sender has gone is not wante
   assertEquals(till.polls.map(({ isWanted }) => isWanted), [false]);
 });
 
-test("a long poll is handled again after a lost connection", async () => {
+test("a long poll fails as unknown after a lost connection", async () => {
   const { sim, till, keyed, reset } = await connected();
-  const reply = ask(keyed).poll({}, { timeout: 10_000 });
+  const outcome = outcomeOf(ask(keyed).poll({}, { timeout: 10_000 }));
   await sim.advance(50);
   reset();
-  await sim.advance(1_000);
-  assertEquals(till.polls.map(({ isWanted }) => isWanted), [false, true]);
-  till.polls[1]!.resolve(7);
-  assertEquals(await sim.run(reply), 7);
+  assertEquals(await sim.run(outcome), "unknown");
+  assertEquals(till.polls.map(({ isWanted }) => isWanted), [false]);
 });
 
 test("a cancelled call is not handled, whether it is an ask in the mailbox or a tell that waits for room", async () => {
@@ -182,7 +219,7 @@ test("a call that is cancelled before it starts, or while it passes on to the ne
   const { opened } = answer(stop.signal);
   stop.abort("gone");
   const reasons: unknown[] = [];
-  opened!({ hasBegun: false, whenHeldOpen: () => {}, cancel: (reason) => reasons.push(reason) });
+  opened!({ isDone: false, hasBegun: false, whenHeldOpen: () => {}, cancel: (reason) => reasons.push(reason) });
   assertEquals(reasons, ["gone"]);
 });
 
@@ -191,7 +228,7 @@ function scripted() {
   const taken = new ReceivedCalls();
   let runs = 0;
   const run = ({ opened }: RunOptions): Promise<PeerResponse> => {
-    opened!({ hasBegun: true, whenHeldOpen: () => {}, cancel: () => {} });
+    opened!({ isDone: false, hasBegun: true, whenHeldOpen: () => {}, cancel: () => {} });
     return Promise.resolve({ kind: "reply", value: ++runs });
   };
   const incoming = { timeout: 1_000, signal: new AbortController().signal, accepted: () => {}, isAsk: true };
@@ -213,12 +250,26 @@ test("a first attempt that arrives after the second is not handled, and does not
   assertEquals(await send("web", 1, 0), 1);
 });
 
-test("a result is forgotten after many later ones", async () => {
+/** The number of calls after which a result is gone. */
+const FORGETTING_CALLS = 2 * RETAINED_REPLY_LIMITS.allRepliesLength / RETAINED_REPLY_LIMITS.entryLength;
+
+test("a resend fails once its result is forgotten, but is handled if its call has never arrived", async () => {
   const send = scripted();
-  const count = 2 * RETAINED_REPLY_LIMITS.allRepliesLength / RETAINED_REPLY_LIMITS.entryLength;
+  const count = FORGETTING_CALLS;
   for (const n of range(count)) await send("web", n + 1, 0);
-  assertEquals(await send("web", count - 10_000, 1), count - 10_000);
-  assertEquals(await send("web", 1, 1), count + 1);
+  assertEquals({
+    retained: await send("web", count - 10_000, 1),
+    forgotten: await send("web", 1, 1),
+    neverArrived: await send("web", count + 1, 1),
+    ofNewSender: await send("api", 1, 1),
+  }, { retained: count - 10_000, forgotten: "error", neverArrived: count + 1, ofNewSender: count + 2 });
+});
+
+test("a resend fails once its sender is forgotten, but a first attempt is handled", async () => {
+  const send = scripted();
+  const count = FORGETTING_CALLS + SENDERS_MAX;
+  for (const n of range(count)) await send(`web-${n}`, 1, 0);
+  assertEquals([await send("web-0", 1, 1), await send("web-0", 2, 0)], ["error", count + 1]);
 });
 
 /** The attempts of one call, whose runs the test ends itself. */
@@ -230,6 +281,7 @@ function attemptsOf(isTell = false) {
       const state = { hasBegun: true, isCancelled: false, holdOpen: () => {}, end };
       runs.push(state);
       opened!({
+        isDone: false,
         get hasBegun() {
           return state.hasBegun;
         },
@@ -268,7 +320,7 @@ const FAILURE = {
   outcome: "not-delivered",
 } as const;
 
-test("a call outlasts its connection only if its handler has begun, and never its sender's cancel", () => {
+test("an ask outlasts its connection, but not its sender's cancel", () => {
   const isCancelled = (hasBegun: boolean, isCutOff: boolean) => {
     const { runs, send } = attemptsOf();
     const { abort } = send(0);
@@ -281,7 +333,7 @@ test("a call outlasts its connection only if its handler has begun, and never it
     waiting: isCancelled(false, true),
     cancelled: isCancelled(true, false),
   };
-  assertEquals(seen, { lost: false, waiting: true, cancelled: true });
+  assertEquals(seen, { lost: false, waiting: false, cancelled: true });
 });
 
 test("a resend that takes a call over returns its credit, and keeps a late reply wanted", () => {
@@ -296,7 +348,7 @@ test("a resend that meets a cancelled call is handled once that has ended", asyn
   const { runs, send } = attemptsOf();
   const { abort } = send(0);
   runs[0]!.hasBegun = false;
-  abort(true);
+  abort(false);
   const { response } = send(1);
   runs[0]!.end(FAILURE);
   await new ManualClock().advance(0);

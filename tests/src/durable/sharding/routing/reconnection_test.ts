@@ -98,14 +98,16 @@ Deno.test("calls that wait for credit do not overtake those that are retried aft
   assertEquals(await sim.run(pagesOf(sender, book)), range(100));
 });
 
-Deno.test("a backlog follows its shard in order when the host crashes", async () => {
+Deno.test("the unsent part of a backlog follows its shard in order when the host crashes", async () => {
   const { sim, sender, start } = await connected();
   const heir = await start("heir");
   const calls = range(100).map((n) => addPage(sender, ATLAS, "idempotent ask", { n }));
   sim.crash("host");
   hostBooks(heir);
-  await sim.run(Promise.all(calls));
-  assertEquals(await sim.run(pagesOf(sender, ATLAS)), range(100));
+  const outcomes = await sim.run(Promise.all(calls));
+  const inFlight = outcomes.indexOf("answered");
+  assertEquals(outcomes, range(100).map((n) => n < inFlight ? "unknown" : "answered"));
+  assertEquals(await sim.run(pagesOf(sender, ATLAS)), range(100).slice(inFlight));
 });
 
 Deno.test("tells that wait behind a retried call still arrive if their sender closes its entities", async () => {
