@@ -73,7 +73,7 @@ export class OwnershipPeriod {
     const { context, peers, hosting, index, previousEpoch } = options;
     this.ref = { node: peers.self, id: newClaimId(), index };
     this.#options = options;
-    this.#states = hosting.handover && new CarriedStates(hosting, context);
+    this.#states = hosting.handover && new CarriedStates(hosting, context, peers.addresses);
     this.#successorRef = hosting.handover && { ...this.ref, previousEpoch };
     this.actors = new ExclusiveActors(hosting, context, this.#states);
   }
