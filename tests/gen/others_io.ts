@@ -12,6 +12,7 @@ await import("../examples/manual_programs_test.ts");
 await import("../examples/network_programs_test.ts");
 await import("../examples/poller_test.ts");
 await import("../examples/printed_output_test.ts");
+await import("../examples/reach_a_socket_test.ts");
 await import("../examples/recipe_faults_test.ts");
 await import("../examples/recipes_test.ts");
 await import("../examples/restore_test.ts");
