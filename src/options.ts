@@ -92,7 +92,8 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
    * to restart with its siblings. After that it is abandoned: the actor no longer waits for it. It must be >= 0;
    * `Infinity` waits forever.
    *
-   * In a drain, the default applies to each handler in turn. A value that you set limits the actor's whole drain.
+   * A value that you set is also the default `timeout` of `system.stop()`. Without one, a handler in a drain gets half
+   * of the drain's timeout, and at least 5 s.
    *
    * @default {5_000}
    */
@@ -255,24 +256,19 @@ export interface ActorSystemOptions {
  */
 export interface SystemStopOptions {
   /**
-   * Whether the actor handles its queued messages before it stops. Otherwise queued asks reject with
-   * `MailboxClosedError`, and other queued messages become dead letters. Senders that wait for space are refused in
-   * both cases. A later stop without `drain` cancels the drain. A failure ends the drain unless the strategy is
-   * `resume`: a stopping actor does not restart.
+   * Whether the actor and its descendants finish their work before they stop. Otherwise queued asks reject with
+   * `MailboxClosedError`, and other queued messages become dead letters. A later stop without `drain` cancels the drain.
    *
-   * After the actor's queue, its children drain in reverse spawn order, and finally `stopped` runs. By then the actor
-   * accepts nothing, so messages from its children become dead letters (`"closed"`); send results that matter to
-   * another actor. A drain does not wait for pending timers (which leave no dead letter), for an unsettled
-   * {@linkcode LateReply}, or for the rest of a stream, which is cancelled.
+   * During a drain, the actor takes messages only from itself and its descendants, and refuses other senders that wait
+   * for space. See {@linkcode ShutdownOptions.drain} for what counts as work.
    *
    * @default {false}
    */
   readonly drain?: boolean;
   /**
    * The time in milliseconds after which a running handler is abandoned and, with `drain`, the rest of the queue is
-   * dropped. It must be >= 0; `Infinity` waits forever. Children do not begin to drain after that; one that has begun
-   * gets at least its `stopTimeout`. The `stopped` hook may also take `stopTimeout` milliseconds. Dropped tells go to
-   * `onUnobservedFailure`.
+   * dropped. It must be >= 0; `Infinity` waits forever. The `stopped` hook may take another `stopTimeout` milliseconds.
+   * Dropped tells go to `onUnobservedFailure`.
    *
    * @default {the `stopTimeout` of the actor; if that is not set, a drain has 5,000 for each handler}
    */
@@ -304,19 +300,18 @@ export interface SystemStopOptions {
  */
 export interface ShutdownOptions {
   /**
-   * Whether each top-level actor handles its queued messages before it stops. Otherwise they become dead letters. The
-   * actor spawned last drains first, so its messages to earlier actors are handled too. Its children drain after it;
-   * see {@linkcode SystemStopOptions.drain}, which also lists what a drain does not wait for. The whole shutdown is
-   * limited by `timeout`, and each actor as {@linkcode SpawnOptions.stopTimeout} says. Dropped tells go to
-   * `onUnobservedFailure` before the shutdown resolves.
+   * Whether the actors finish their work before they stop. Otherwise their queued messages become dead letters.
    *
-   * @default {false}
+   * The actors run and restart as usual until none has a message, a running handler, a piped promise, or a
+   * {@linkcode LateReply} whose ask times out soon. Timers and attached streams pause, and are not waited for. Dropped
+   * tells go to `onUnobservedFailure` before the shutdown resolves.
+   *
+   * @default {true}
    */
   readonly drain?: boolean;
   /**
-   * The time in milliseconds for the whole shutdown. After that, handlers that are still running are abandoned. It must
-   * be >= 0; `Infinity` leaves only each actor's own `stopTimeout` as a limit. It does not raise that limit, which by
-   * default is 5 s for each handler.
+   * The time in milliseconds for the whole shutdown. Its last fifth, but at most 5 s, is kept for the `stopped` hooks.
+   * It must be >= 0; `Infinity` limits only each handler, to the `stopTimeout` of its actor.
    *
    * @default {10_000}
    */

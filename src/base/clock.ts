@@ -70,9 +70,16 @@ export interface Clock {
 /** `setImmediate` is no web standard, but Deno and Node.js have it. It costs 2 us where a MessageChannel costs 5. */
 export const realSetImmediate: SetImmediate | undefined = unfaked("setImmediate");
 const realSetTimeout = unfaked<typeof setTimeout>("setTimeout");
+const realClearTimeout = unfaked<typeof clearTimeout>("clearTimeout");
 
 /** `queueMicrotask`, which Jest and Sinon replace by a function that waits until the test moves its time. */
 export const queueRealMicrotask: (callback: () => void) => void = unfaked("queueMicrotask");
+
+/** A timer in real time, which fires although a test has installed fake timers. */
+export function scheduleUnfaked(delayMs: number, callback: () => void): ClockTimer {
+  const id = realSetTimeout(callback, delayMs);
+  return { cancel: () => realClearTimeout(id) };
+}
 
 /** A timer of any length: one longer than `setTimeout` can take is waited for in parts. */
 class SystemTimer implements ClockTimer {

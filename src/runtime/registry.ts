@@ -17,7 +17,7 @@ export class Registry {
     const holder = this.lookup(name);
     if (holder === cell) return;
     if (holder !== undefined) throw new NameTakenError(`Cannot register "${name}": ${holder.id} already has that name`);
-    if (!cell.isAlive) throw new TypeError(`Cannot register "${name}": ${cell.id} has ended or is stopping`);
+    if (cell.isStopping) throw new TypeError(`Cannot register "${name}": ${cell.id} has ended or is stopping`);
     this.unregister(name);
     this.#cells.set(name, cell);
     const names = this.#names.get(cell);

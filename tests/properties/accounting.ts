@@ -225,7 +225,7 @@ async function play({ actors, steps, drainMs }: Scenario): Promise<World> {
     else system.stop(pickBy(world.addrs, step.stop), { drain: step.drain });
   }
   let isDown = false;
-  system.shutdown({ drain: true, timeout: drainMs }).then(() => isDown = true);
+  system.shutdown({ timeout: drainMs }).then(() => isDown = true);
   await clock.advance(LONG_MS);
   assert(isDown, "The shutdown has not ended");
   return world;
@@ -302,8 +302,11 @@ function withoutTrouble({ actors, steps }: Scenario): Scenario {
 
 async function checkDrain(scenario: Scenario): Promise<void> {
   const { receipts, reports } = await play(withoutTrouble(scenario));
-  for (const { result, handler } of receipts) if (result === "sent") assertEquals(handler, "ended");
-  assertEquals(reports.filter(({ dropped }) => dropped?.reason !== "closed"), []);
+  for (const { result, handler } of receipts) {
+    assert(result !== "closed", "A tell was refused, although other actors still had work");
+    if (result === "sent") assertEquals(handler, "ended");
+  }
+  assertEquals(reports, []);
 }
 
 /** The laws of messages between ordinary actors. */
@@ -314,5 +317,5 @@ export const ACCOUNTING: readonly Property[] = [
     anyScenario,
     checkAccounts,
   ),
-  asyncProperty("a drain with enough time handles every tell that was accepted", 100, anyScenario, checkDrain),
+  asyncProperty("a shutdown with enough time refuses no tell, and handles every one", 100, anyScenario, checkDrain),
 ];

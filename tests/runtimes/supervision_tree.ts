@@ -97,24 +97,6 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
     assertEquals(await service.ended(), { code: 0, lines: ["Connected", "Listening", "Working", "Disconnected"] });
   });
 
-  await t.step("with the recipe for slow handlers, the service answers a request of over 5 s at SIGTERM", async () => {
-    const recipes = blocks(await read("examples/guide/production/operation.md"), "ts ignore");
-    await using service = await start(project, {
-      "whenStarted }": "whenIdle, $&",
-      "class Service": `${recipes.find((code) => code.includes("whenIdle"))} let listener; $&`,
-      "await whenStarted(ctx.spawnChild(() => new Listener(pool(workers)), {": "listener = $& stopTimeout: 61_000,",
-      "system.shutdown({ drain: isUp, timeout: 20_000 })": "(isUp ? system.stop(listener).then(drain) : $&)",
-      "new ActorSystem(": "$&{ askTimeout: 60_000 }",
-      "4_000": "60_000",
-      [REPORT]: `$& console.log("Working");
-        ${SIGNALLED}
-        await new Promise((resolve) => setTimeout(resolve, 5_500));`,
-    });
-    const [body] = await Promise.all([service.request(), service.printed("Working").then(service.terminate)]);
-    assertEquals(body, "Found 42 rows");
-    assertEquals(await service.ended(), { code: 0, lines: ["Listening", "Working", "Disconnected"] });
-  });
-
   await t.step("the service stops cleanly at SIGTERM during its start", async () => {
     await using service = await start(project, { [CONNECT]: 'console.log("Connecting"); await ctx.sleep(1e9);' });
     await service.printed("Connecting");

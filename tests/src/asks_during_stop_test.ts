@@ -99,7 +99,7 @@ Deno.test("stop() does not wait for a parent and child that are asking each othe
   assertEquals(ended, ["MailboxClosedError after 1 ms"]);
 });
 
-Deno.test("shutdown() rejects a queued ask without waiting for the running handler", async () => {
+Deno.test("shutdown({ drain: false }) rejects a queued ask without waiting for the running handler", async () => {
   const system = new ActorSystem();
   const begun = Promise.withResolvers<void>();
   const held = Promise.withResolvers<void>();
@@ -114,7 +114,7 @@ Deno.test("shutdown() rejects a queued ask without waiting for the running handl
   const first = busy.send({ type: "get" });
   const second = busy.send({ type: "get" }).catch((error) => error.name);
   await begun.promise;
-  const down = system.shutdown();
+  const down = system.shutdown({ drain: false });
   assertEquals(await second, "MailboxClosedError");
   held.resolve();
   assertEquals(await first, 1);

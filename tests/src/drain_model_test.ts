@@ -101,17 +101,22 @@ Deno.test("draining a random actor tree handles each accepted message once and r
       }
     };
     await send(60);
-    const stopped = system.stop(forest.any(), { drain: true });
+    const stopsOne = seed % 2 === 0;
+    const stopped = stopsOne && system.stop(forest.any(), { drain: true });
     await send(20);
-    const ended = system.shutdown({ drain: true, timeout: Infinity });
+    const ended = system.shutdown({ timeout: Infinity });
     await clock.advance(5_000);
     await Promise.all([stopped, ended, clock.settle()]);
     const reasons = new Set(events.flatMap((event) => event.kind === "dead-letter" ? [event.reason] : []));
-    assert(reasons.isSubsetOf(new Set(["closed"])), `seed ${seed}: ${[...reasons]}`);
+    // Only the drain of a single actor refuses senders.
+    assert(reasons.isSubsetOf(new Set(stopsOne ? ["closed"] : [])), `seed ${seed}: ${[...reasons]}`);
     for (const { told, handled } of forest.fates) {
       // Whose late reply was still open had been handled, too.
       const wasTaken = told === "sent" || told === "HandlerAbandonedError";
-      assert(wasTaken || ["full", "closed", "MailboxClosedError"].includes(told), `seed ${seed}: ${told}`);
+      assert(
+        wasTaken || told === "full" || (stopsOne && ["closed", "MailboxClosedError"].includes(told)),
+        `seed ${seed}: ${told}`,
+      );
       assertEquals(handled, wasTaken ? 1 : 0, `seed ${seed}: ${told}`);
     }
   }

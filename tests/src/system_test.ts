@@ -28,14 +28,14 @@ Deno.test("shutdown() ends all actors, the youngest first, each after its childr
   assertEquals(stage.system.actors, []);
 });
 
-Deno.test("shutdown() waits for a running handler and then runs stopped()", async () => {
+Deno.test("shutdown({ drain: false }) waits for a running handler and then runs stopped()", async () => {
   const stage = new Stage();
   const addr = await stage.spawn("a");
   const gate = Promise.withResolvers<void>();
   const reply = addr.send(act(() => gate.promise.then(() => "finished")));
   const queued = assertRejects(() => addr.send(act(boom)), MailboxClosedError);
   await stage.clock.settle();
-  const shutdown = stage.system.shutdown();
+  const shutdown = stage.system.shutdown({ drain: false });
   assertEquals(addr.trySend(act(boom)), "closed");
   await stage.clock.settle();
   assertEquals(stage.take(), ["+a"]);
@@ -52,7 +52,7 @@ Deno.test("shutdown() resolves on an empty system, and each call gives the same 
   await system[Symbol.asyncDispose]();
 });
 
-Deno.test("spawn() throws SystemClosedError once shutdown() has been called", async () => {
+Deno.test("spawn() throws SystemClosedError once shutdown({ drain: false }) has been called", async () => {
   const stage = new Stage();
   const addr = await stage.spawn("a");
   const thrown: unknown[] = [];
@@ -72,7 +72,7 @@ Deno.test("spawn() throws SystemClosedError once shutdown() has been called", as
     )
   ));
   await stage.clock.settle();
-  const shutdown = stage.system.shutdown();
+  const shutdown = stage.system.shutdown({ drain: false });
   assertThrows(() => stage.system.spawn(() => new Scripted()), SystemClosedError);
   await shutdown;
   spawn();
@@ -91,14 +91,14 @@ Deno.test("await using shuts the system down at the end of the block", async () 
   assertEquals([log, addr.isAlive], [["+a", "-a"], false]);
 });
 
-Deno.test("shutdown() abandons a hung actor after its stopTimeout and stops the others in order", async () => {
+Deno.test("shutdown({ drain: false }) abandons a hung actor after its stopTimeout and stops the others in order", async () => {
   const stage = new Stage();
   await stage.spawn("a");
   const hung = await stage.spawn("b");
   await stage.spawn("c");
   hung.doSend(act(hang));
   await stage.clock.settle();
-  const shutdown = stage.system.shutdown();
+  const shutdown = stage.system.shutdown({ drain: false });
   await stage.clock.advance(4_999);
   assertEquals(stage.take(), ["+a", "+b", "+c", "-c"]);
   await stage.clock.advance(1);
@@ -106,7 +106,7 @@ Deno.test("shutdown() abandons a hung actor after its stopTimeout and stops the 
   assertEquals([(await hung.closed).reason, stage.take()], ["abandoned", ["-a"]]);
 });
 
-Deno.test("shutdown() abandons all remaining actors at its timeout", async () => {
+Deno.test("shutdown({ drain: false }) abandons all remaining actors at its timeout", async () => {
   const stage = new Stage();
   const addrs = new Map<string, Addr<Do>>();
   const hung = { stopTimeout: Infinity };
@@ -117,7 +117,7 @@ Deno.test("shutdown() abandons all remaining actors at its timeout", async () =>
     assertRejects(() => addr.send(act(hang), { timeout: Infinity }), HandlerAbandonedError)
   );
   await stage.clock.settle();
-  const shutdown = stage.system.shutdown({ timeout: 250 });
+  const shutdown = stage.system.shutdown({ drain: false, timeout: 250 });
   await stage.clock.advance(249);
   assertEquals(stage.system.actors.length, 3);
   await stage.clock.advance(1);
@@ -126,14 +126,14 @@ Deno.test("shutdown() abandons all remaining actors at its timeout", async () =>
   assertEquals(stage.clock.now(), 250);
 });
 
-Deno.test("shutdown() ends actors that back off, restart or have not started yet", async () => {
+Deno.test("shutdown({ drain: false }) ends actors that back off, restart or have not started yet", async () => {
   const stage = new Stage();
   const slow = SupervisorStrategy.restart(9, 1_000, { backoff: 60_000 });
   const resting = await stage.spawn("resting", {}, { strategy: slow });
   resting.doSend(act(boom));
   await stage.clock.settle();
   stage.system.spawn(() => new Scripted(noting(stage.log, "unborn")));
-  await stage.system.shutdown();
+  await stage.system.shutdown({ drain: false });
   assertEquals([stage.clock.now(), stage.take()], [0, ["+resting", "-resting"]]);
 });
 
@@ -145,13 +145,13 @@ Deno.test("shutdown() throws for an invalid timeout and stops nothing", async ()
   await stage.system.shutdown({ timeout: Infinity });
 });
 
-Deno.test("shutdown() waits until two actors that still talk to each other have ended", async () => {
+Deno.test("shutdown({ drain: false }) waits until two actors that still talk to each other have ended", async () => {
   const system = new ActorSystem();
   const [ping, pong] = [0, 1].map(() => system.spawn(() => new Scripted()));
   const bounce = (to: Addr<Do>, back: Addr<Do>): Do => act(() => void to.doSend(bounce(back, to)));
   ping!.doSend(bounce(pong!, ping!));
   await new Promise((resolve) => setTimeout(resolve, 0));
-  await system.shutdown();
+  await system.shutdown({ drain: false });
   assertEquals(system.actors, []);
 });
 

@@ -181,6 +181,8 @@ Deno.test("a timer is removed from its owner once it has fired or been cancelled
   const [queue, forgotten]: [LocalEnvelope[], unknown[]] = [[], []];
   const home = {
     isBusy: false,
+    mayPauseSources: false,
+    pauseSource: () => false,
     clock,
     push: (envelope: LocalEnvelope) => queue.push(envelope),
     forget: (t: unknown) => forgotten.push(t),

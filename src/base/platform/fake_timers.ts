@@ -19,7 +19,7 @@ export function fakeClockOf(replaced: unknown): FakeClock | undefined {
 }
 
 /** A global of the platform, even if fake timers have replaced it before this library was loaded. */
-export function unfaked<T>(name: "setImmediate" | "setTimeout" | "queueMicrotask" | "performance"): T {
+export function unfaked<T>(name: "setImmediate" | "setTimeout" | "clearTimeout" | "queueMicrotask" | "performance"): T {
   const current: unknown = Reflect.get(globalThis, name);
   return (fakeClockOf(current)?.[`_${name}`] ?? current) as T;
 }

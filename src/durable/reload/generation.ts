@@ -57,8 +57,12 @@ export class Generation {
     }
     const parts = new AsyncDisposableStack();
     const { surviveUnhandledRejections = false } = options;
-    const system = parts.use(new ActorSystem({ surviveUnhandledRejections }));
+    const system = new ActorSystem({ surviveUnhandledRejections });
     let core: EntitiesCore | undefined;
+    // A backlog that has had its time must not run once the entities have closed.
+    parts.defer(() =>
+      core?.ownActors === "unfinished" ? system.shutdown({ drain: false }) : system[Symbol.asyncDispose]()
+    );
     const openEntities = async (on: EntitiesOptions): Promise<CloseDeadline> => {
       core = await openCore(system, on);
       return core.deadline;

@@ -38,6 +38,8 @@ export interface StopRequest {
   limitMs: number;
   /** When the drain times out. */
   drainUntil?: number;
+  /** Set if the drain has ended early, because a client, a node or the entities had closed. */
+  isCutOff?: true;
   /** Set if the actor stops because it was idle. */
   wasIdle?: true;
   /** Why the host of an actor by key drains it, or the reason of the stop that has overruled that drain. */

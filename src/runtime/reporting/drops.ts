@@ -12,8 +12,7 @@ import { disposalHint } from "./disposal.ts";
 export function causeOfDrop(cell: Cell, reason: Exclude<DeadLetterReason, "failed">): string {
   switch (reason) {
     case "closed":
-      return "the actor had ended or was stopping. Stop senders before their receivers: a shutdown begins with the " +
-        `actor that was spawned last${childrenHint(cell)}${disposalHint(cell.runtime)}`;
+      return `the actor had ended or was stopping${disposalHint(cell.runtime)}`;
     case "full":
       return "the mailbox was full and no more senders could wait. Await each doSend, or raise capacity or maxWaiting";
     case "timeout":
@@ -35,13 +34,6 @@ export function causeOfDrop(cell: Cell, reason: Exclude<DeadLetterReason, "faile
   }
 }
 
-/** What to append for a stopping parent: no order of spawning lets it receive the last tells of its children. */
-function childrenHint({ childrenIfAny }: Cell): string {
-  if (!childrenIfAny?.size) return "";
-  return ". But a parent refuses messages before its children stop. Let it ask a child for a result, or let the child " +
-    "tell an older sibling of the parent";
-}
-
 /**
  * Why an actor was told to give up its work: a failure (its own, a sibling's or an ancestor's), a drain that was cut
  * short, or a stop without a drain that the program asked for.
@@ -61,29 +53,16 @@ export function originOfAbort(cell: Cell): "failure" | "drain" | "stop" {
 function causeOfEnd(cell: Cell): string {
   const { loop: { stop }, terminated, runtime } = cell;
   if (terminated === undefined) return "the actor restarted first";
-  if (isFailure(terminated.reason)) {
-    const failure = `the actor ended with a failure (${terminated.reason})`;
-    if (!stop?.wasDraining) return failure;
-    return `${failure}, and an actor does not restart during a drain. If a handler threw, catch the error there, or ` +
-      "use SupervisorStrategy.resume";
-  }
+  if (isFailure(terminated.reason)) return `the actor ended with a failure (${terminated.reason})`;
+  if (stop?.isCutOff) return "a client, a node or the entities that the actor sends to had closed before its drain";
   // A drain that nothing has cut short leaves messages only if there is no instance to handle them.
-  if (stop?.drain) {
-    return "the actor was waiting for its restart, and an actor does not restart during a drain. Before you stop it, " +
-      "await an ask to it, with a timeout that covers the backoff and the queue";
-  }
+  if (stop?.drain) return "the actor was still waiting for its restart";
   switch (originOfAbort(cell)) {
     case "failure":
       return "an ancestor of the actor failed or restarted, which stops its children without a drain";
     case "drain":
-      return "the drain ran out of time or was cut short by another stop. Raise the timeout of stop or shutdown, or " +
-        "the stopTimeout of the actor. The timeout of a shutdown does not raise an actor's default of 5 s for each " +
-        "handler, but its stopTimeout does. A stopTimeout that you set limits the actor's whole drain instead of each " +
-        "handler, so make it long enough for the whole queue";
+      return "the drain ran out of time, or another stop cut it short. Raise its timeout, or the actor's stopTimeout";
     case "stop":
-      return runtime.isForced
-        ? "the shutdown ran out of time, and the actor was stopped without a drain. A shutdown needs { drain: true } " +
-          "and a timeout that is long enough for all queues"
-        : "the actor was stopped without a drain. Use { drain: true } to handle its queue first";
+      return runtime.isForced ? "the shutdown ran out of time" : "the actor was stopped without a drain";
   }
 }

@@ -3,10 +3,7 @@
  * @module
  */
 
-import { LOGGED_CHARS_MAX } from "../../base/limits.ts";
-import { lineOf } from "../../base/data/short_text.ts";
 import type { Cell } from "../life/cell.ts";
-import { originOfAbort } from "../reporting/drops.ts";
 import { LocalEnvelope, type Turn } from "../sending/envelope.ts";
 import type { Incarnation } from "../life/incarnation.ts";
 import type { AnyMessage } from "../../message.ts";
@@ -36,17 +33,10 @@ export function pipe<T>(cell: Cell, incarnation: Incarnation, promise: PromiseLi
   incarnation.pipes++;
   Promise.resolve(promise).then(
     (value) => settled(() => onValue(value)),
-    (error) =>
-      incarnation.isAborted && incarnation.isAbortReason(error) ? cancelled(cell) : settled(() => onError(error)),
+    (error) => {
+      if (!(incarnation.isAborted && incarnation.isAbortReason(error))) settled(() => onError(error));
+    },
   );
-}
-
-/** Warns if a drain, which should lose nothing, cancelled piped work. A plain stop or a failure needs no warning. */
-function cancelled(cell: Cell): void {
-  if (originOfAbort(cell) !== "drain") return;
-  const message = `A drain has cancelled work that ${lineOf(cell.id, LOGGED_CHARS_MAX)} had passed to pipeToSelf. ` +
-    "A drain waits only for handlers: await the work in its handler, or let it finish before you stop the actor";
-  cell.runtime.reports.log({ level: "warn", code: "pipe-cancelled", subject: cell.id, message });
 }
 
 function rethrow(error: unknown): never {
@@ -55,7 +45,7 @@ function rethrow(error: unknown): never {
 
 function deliver(cell: Cell, incarnation: Incarnation, message: AnyMessage): void {
   const discarded = (): void => cell.dropTell(message, "stopped");
-  if (incarnation.isClosed || !cell.isAlive) return cell.dropTell(message, "abandoned");
+  if (incarnation.isClosed || cell.isStopping) return cell.dropTell(message, "abandoned");
   const turn: Turn = { run: (current) => current === incarnation ? current.handle(message) : discarded(), discarded };
   cell.push(new LocalEnvelope(message, 0, undefined, turn));
 }

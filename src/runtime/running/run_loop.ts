@@ -31,6 +31,7 @@ import {
   type Wrapper,
 } from "../sending/envelope.ts";
 import { ABANDONED, type Waiting } from "./handler_wait.ts";
+import { noteProgress } from "../life/finishing.ts";
 import type { IdleTimer } from "../life/idle_timer.ts";
 import { classNameOf, type Incarnation } from "../life/incarnation.ts";
 import { observe, probeOf } from "../reporting/instrument.ts";
@@ -249,6 +250,7 @@ export class RunLoop implements Consumer, Resumable, Waiting {
       if (progress === "idle") this.#state = IDLE;
       else if (progress === "exhausted") this.#pause();
       else if (typeof progress === "object") progress.then(() => this.#runInContext(), (error) => this.#crash(error));
+      noteProgress(this.#cell);
     } catch (error) {
       this.#crash(error);
     }
@@ -482,7 +484,10 @@ export class RunLoop implements Consumer, Resumable, Waiting {
     this.#cell.waitEnded();
     if (turn.timer !== undefined) turn.timer.cancel();
     if (turn.isLate) turn.incarnation.forgetLateHandler();
-    if (turn.then !== undefined) return turn.then();
+    if (turn.then !== undefined) {
+      noteProgress(this.#cell);
+      return turn.then();
+    }
     if (this.idle !== undefined) this.idle.ranAfter(turn);
     // The callbacks of a promise are in the actor's context already, and entering it again would slow short handlers.
     const { terminated, runtime } = this.#cell;

@@ -5,13 +5,14 @@
 
 import { type Clock, type ClockTimer, isFaked } from "../../base/clock.ts";
 import type { Incarnation } from "../life/incarnation.ts";
+import type { SourceHost } from "../life/finishing.ts";
 import { runThen } from "../../base/waiting/thenable.ts";
 import { LocalEnvelope, type Turn } from "../sending/envelope.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { TimerHandle } from "../../timers.ts";
 
 /** The part of the incarnation that a timer uses. */
-export interface TimerHost {
+export interface TimerHost extends SourceHost {
   /** The clock of the system. */
   readonly clock: Clock;
   /** Whether the actor waits for the promise of a handler or hook. */
@@ -85,6 +86,11 @@ export class Timer implements TimerHandle, Turn {
     // Fake time can jump over many ticks before the actor has had a chance to run. That does not make the actor slow.
     if (this.#pending > 0 && (this.#host.isBusy || !isFaked(this.#host.clock))) return;
     this.#pending++;
+    this.#queueTick();
+  }
+
+  #queueTick(): void {
+    if (this.#host.mayPauseSources && this.#host.pauseSource(() => this.#queueTick())) return;
     this.#host.push(this.#envelope);
   }
 

@@ -22,7 +22,9 @@ export function endOf(ref: ActorRef<never>): Promise<Terminated> | undefined {
 /** Why a local actor or pool has ended or is stopping; undefined while it takes messages, and for other addresses. */
 export function stopReasonOf(ref: ActorRef<never>): StopReason | undefined {
   const cell = cellOf(ref);
-  if (cell !== undefined) return cell.terminated?.reason ?? cell.loop.stop?.reason;
+  if (cell !== undefined) {
+    return cell.terminated?.reason ?? cell.loop.stop?.reason ?? (cell.isAlive ? undefined : "stopped");
+  }
   const reasons = PoolAddr.cellsOf(ref).map(({ addr }) => stopReasonOf(addr));
   return reasons.includes(undefined) ? undefined : reasons.at(-1);
 }

@@ -198,14 +198,14 @@ Deno.test("a drain handles every queued message and refuses new ones as closed",
   assertEquals(stage.take(), ["+a", "1", "2", "3", "-a"]);
 });
 
-Deno.test("drain starts an actor that has not started yet, if anything is queued", async () => {
+Deno.test("drain starts an actor that has not started yet", async () => {
   await using stage = new Stage();
   const [empty, full] = ["empty", "full"].map((name) =>
     stage.system.spawn(() => new Scripted({ started: () => stage.log.push(name) }))
   );
   const reply = full!.send(act(() => "handled"));
   await Promise.all([empty!, full!].map((addr) => stage.system.stop(addr, { drain: true })));
-  assertEquals([await reply, stage.take()], ["handled", ["full"]]);
+  assertEquals([await reply, stage.take()], ["handled", ["empty", "full"]]);
 });
 
 Deno.test("a stop without drain overrules one with drain, and not the other way round", async () => {
@@ -241,17 +241,17 @@ Deno.test("drain with a time-out abandons the handler that exceeds it, and the r
   assertEquals((await addr.closed).reason, "abandoned");
 });
 
-Deno.test("an actor that fails during a drain ends as failed, and its queue becomes dead letters", async () => {
+Deno.test("an actor whose strategy stops it during a drain ends as failed, and its queue becomes dead letters", async () => {
   await using stage = new Stage();
   const events = recordEvents(stage.system);
-  for (const own of [SupervisorStrategy.stop, strategy, SupervisorStrategy.restart(1, 1, { backoff: 10 })]) {
+  for (const own of [SupervisorStrategy.stop, SupervisorStrategy.escalate]) {
     const addr = await stage.spawn("a", {}, { strategy: own });
     const failing = act(boom);
     const queued = act(boom);
     addr.doSend(failing);
     addr.doSend(queued);
     await stage.system.stop(addr, { drain: true });
-    assertEquals((await addr.closed).reason, "failed");
+    assertEquals((await addr.closed).reason, own === SupervisorStrategy.stop ? "failed" : "escalated");
     await stage.clock.settle();
     assertEquals(deadLetters(events).slice(-2), [["failed", failing], ["stopped", queued]]);
   }

@@ -85,7 +85,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     await stage.clock.settle();
     const queued = act(() => {});
     addrs.get("b")!.doSend(queued);
-    await stage.system.stop(addrs.get("b")!, { drain: true });
+    await stage.system.stop(addrs.get("b")!);
     assertEquals((await addrs.get("b")!.closed).reason, "stopped");
     assertEquals(deadLetters(events).at(-1), ["stopped", queued]);
     await stage.clock.advance(100);
@@ -111,7 +111,7 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     assertEquals([stage.clock.now(), stage.take()], [0, ["-a", "-b", "-p"]]);
   });
 
-  Deno.test(`a ${policy} restart ends a draining sibling and turns its queue into dead letters`, async () => {
+  Deno.test(`a ${policy} restart lets a draining sibling handle its queue afterwards`, async () => {
     await using stage = new Stage();
     const events = recordEvents(stage.system);
     const { addrs } = await family(stage, policy, { a: {}, b: {} });
@@ -126,11 +126,11 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     gate.resolve();
     await stopping;
     await stage.clock.settle();
-    assertEquals(stage.take(), ["-a", "-b", "+a", "p heard /p/b stopped"]);
-    assertEquals(deadLetters(events).at(-1), ["stopped", queued]);
+    assertEquals(stage.take(), ["-a", "-b", "+a", "+b", "drained", "-b", "p heard /p/b stopped"]);
+    assertEquals(deadLetters(events).map(([reason]) => reason), ["failed"]);
   });
 
-  Deno.test(`draining a parent during a ${policy} restart drains the children that are still running`, async () => {
+  Deno.test(`draining a parent during a ${policy} restart lets the children restart and handle their queues`, async () => {
     await using stage = new Stage();
     const events = recordEvents(stage.system);
     const gate = Promise.withResolvers<void>();
@@ -150,8 +150,8 @@ for (const policy of ["one-for-all", "rest-for-one"] as const) {
     gate.resolve();
     await stage.clock.advance(1_000);
     await stopping;
-    assertEquals(stage.take(), ["-a", "b drained", "c drained", "-c", "-b", "-p"]);
-    assertEquals(deadLetters(events).map(([reason]) => reason), ["failed"]);
+    assertEquals(stage.take().filter((entry) => !/^[+-][abc]$/.test(entry)), ["b drained", "c drained", "-p"]);
+    assertEquals(deadLetters(events).map(([reason]) => reason), ["failed", "abandoned", "abandoned"]);
   });
 }
 

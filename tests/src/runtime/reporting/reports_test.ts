@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { ActorSystem, type Addr, AskTimeoutError, LateReply, Rejection, SupervisorStrategy } from "../../../../mod.ts";
+import { ActorSystem, type Addr, AskTimeoutError, LateReply, Rejection } from "../../../../mod.ts";
 import { ManualClock } from "../../../../src/testing/manual_clock.ts";
 import { recordEvents } from "../../../support/record.ts";
 import { act, boom, type Do, hang, parentOf, Scripted, Stage } from "../../../support/scripted.ts";
@@ -80,7 +80,7 @@ Deno.test("the default logger summarizes the tells that many actors have dropped
       const addr = system.spawn(() => new Scripted());
       for (let n = 0; n < 3; n++) addr.trySend(nothing);
     }
-    await system.shutdown();
+    await system.shutdown({ drain: false });
   } finally {
     console.error = error;
   }
@@ -139,19 +139,19 @@ Deno.test("the timeout of a stop also bounds the drain of a child", async () => 
 });
 
 const cuts = {
-  "its timeout": { timeout: 2_500, second: act((ctx) => ctx.sleep(2_000)), options: {}, text: /ran out of time/ },
-  "a handler that hangs": { timeout: 60_000, second: act(hang), options: {}, text: /ran out of time/ },
+  "its timeout": { timeout: 3_000, second: act((ctx) => ctx.sleep(2_000)), options: {}, text: /ran out of time/ },
+  "a handler that hangs": { timeout: 10_000, second: act(hang), options: {}, text: /ran out of time/ },
   "a stopTimeout that is set": {
     timeout: 60_000,
-    second: act((ctx) => ctx.sleep(2_000)),
+    second: act((ctx) => ctx.sleep(3_000)),
     options: { stopTimeout: 2_500 },
     text: /ran out of time/,
   },
   "a failure": {
     timeout: 60_000,
     second: act(boom),
-    options: { strategy: SupervisorStrategy.restart(3, 1_000) },
-    text: /does not restart during a drain/,
+    options: {},
+    text: /ended with a failure/,
   },
 };
 for (const [name, { timeout, second, options, text }] of Object.entries(cuts)) {
@@ -167,15 +167,6 @@ for (const [name, { timeout, second, options, text }] of Object.entries(cuts)) {
     assertEquals(drops(stage), [...name === "a failure" ? [] : ["/a 1 abandoned"], "/a 7 stopped"]);
   });
 }
-
-Deno.test("a drain reports tells that are dropped because their receiver stopped first", async () => {
-  await using stage = new Stage();
-  const sender = await stage.spawn("sender");
-  const receiver = await stage.spawn("receiver");
-  for (let i = 0; i < 5; i++) sender.trySend(act(() => receiver.doSend(nothing)));
-  await stage.system.shutdown({ drain: true });
-  assertEquals(drops(stage), ["/receiver 5 closed"]);
-});
 
 Deno.test("a tell whose signal has aborted is blamed on the mailbox only if that is full", async () => {
   await using stage = new Stage();

@@ -176,7 +176,7 @@ test("a stopped hook keeps waiting for a receiver that waits for a member which 
   // The writer's ask waits only for the end of the second member, which no longer waits for its group.
   const leaving = family.addrs.get("second")!;
   await family.run("writer", () => Promise.allSettled([leaving.send(nothing)]));
-  family.system.stop(leaving, { drain: true });
+  cellOf(leaving)!.requestStop("stopped", { drain: true });
   await family.clock.advance(500);
   assertEquals(family.results, ["sent"]);
 });

@@ -1,0 +1,33 @@
+/**
+ * Lets the program's ordinary actors finish their work before the entities close, because that work may call them.
+ * @module
+ */
+
+import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
+import { waitAtMost } from "../../base/waiting/delay.ts";
+import type { Cell } from "../../runtime/life/cell.ts";
+import { LABEL } from "../../runtime/life/durable_hooks.ts";
+import { Finishing } from "../../runtime/life/finishing.ts";
+import { currentSender } from "../../runtime/sending/sender.ts";
+import { type ActorSystem, runtimeOf } from "../../system.ts";
+
+/**
+ * Waits for up to `waitMs`, and resolves with whether the work is finished. The actors keep running afterwards. Returns
+ * undefined if there is nothing to wait for.
+ */
+export function finishOwnActors(system: ActorSystem, waitMs: number): Promise<boolean> | undefined {
+  const runtime = runtimeOf(system);
+  // An actor that closes the entities would wait for itself, and for each actor that waits for it.
+  if (currentSender()?.runtime === runtime || runtime.hasFinishedWork) return undefined;
+  const askTimeoutMs = STOP_TIMEOUT_MS;
+  const finishing = Finishing.begin({ runtime, skips: belongsToKey, askTimeoutMs, isFinal: false });
+  if (waitMs === 0) finishing?.end();
+  else if (finishing !== undefined) waitAtMost(system.clock, waitMs, finishing.done).then(() => finishing.end());
+  return finishing?.done;
+}
+
+/** Whether an actor is one by key, or a descendant of one. */
+function belongsToKey(cell: Cell): boolean {
+  while (cell.parent !== undefined) cell = cell.parent;
+  return cell.options[LABEL] !== undefined;
+}

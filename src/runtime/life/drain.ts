@@ -1,0 +1,187 @@
+/**
+ * A drain: a system or a subtree first finishes its work (`finishing.ts`), and then its actors stop in order. Each of
+ * them still handles its mailbox, which may have filled again.
+ *
+ * | when                       | what happens                                                    |
+ * | -------------------------- | --------------------------------------------------------------- |
+ * | no actor has work          | the first phase ends                                            |
+ * | half of the timeout passes | the first phase ends, unless the original backlog still shrinks |
+ * | a handler uses up its time | its actor is stopped, without waiting for its turn              |
+ * | the deadline passes        | all actors that have work are stopped together                  |
+ * @module
+ */
+
+import type { ClockTimer } from "../../base/clock.ts";
+import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
+import { currentSender } from "../sending/sender.ts";
+import type { Cell } from "./cell.ts";
+import { LABEL } from "./durable_hooks.ts";
+import { cellsOf, Finishing, hasWork, isFinishing } from "./finishing.ts";
+import type { Runtime } from "./runtime.ts";
+import { countStopRequest, tellStopping } from "./stopping.ts";
+
+/** The most time in milliseconds that an overdue handler has to react to its signal. */
+const ABORT_GRACE_MS = 250;
+
+/** The shortest time between two checks of an actor that is between two handlers. */
+const RECHECK_MS = 10;
+
+/** What a drain covers, and its limits in milliseconds. */
+interface DrainOptions {
+  /** The root of a subtree; undefined for the whole system. */
+  readonly root?: Cell;
+  readonly timeoutMs: number;
+  /** When the work must be over. A shutdown keeps the rest of its timeout for the `stopped` hooks. */
+  readonly deadlineMs: number;
+  /** The time for each handler of the root, in place of its `stopTimeout`. */
+  readonly rootHandlerMs?: number | undefined;
+}
+
+/** Half of a timeout. If there is none, the default stop timeout takes its place. */
+function halfOf(timeoutMs: number): number {
+  return timeoutMs === Infinity ? STOP_TIMEOUT_MS : timeoutMs / 2;
+}
+
+/** The time that a drain with this timeout gives each handler of an actor without a `stopTimeout`. */
+export function handlerMsOf(timeoutMs: number): number {
+  return Math.max(STOP_TIMEOUT_MS, halfOf(timeoutMs));
+}
+
+/** How long before the end of a limit the signal aborts, so that a handler can end, and the `stopped` hook still runs. */
+function graceOf(limitMs: number): number {
+  return Math.min(ABORT_GRACE_MS, Math.floor(limitMs / 20));
+}
+
+/** Enforces the time limits of a drain, with one timer. */
+export class Drain {
+  readonly finishing: Finishing;
+  readonly #options: DrainOptions;
+  readonly #startedAt: number;
+  /** For each actor with a backlog, the value of `mailbox.taken` at which it has handled that. */
+  readonly #backlogs: (readonly [Cell, number])[];
+  /** How many of those messages were unhandled when the first phase was last extended. */
+  #backlog: number;
+  /** How long the first phase may last. */
+  #finishingMs: number;
+  #timer: ClockTimer | undefined;
+
+  /** Begins the first phase; returns undefined if no actor has work. */
+  static begin(runtime: Runtime, options: DrainOptions): Drain | undefined {
+    const askTimeoutMs = handlerMsOf(options.timeoutMs);
+    const finishing = Finishing.begin({ runtime, root: options.root, askTimeoutMs, isFinal: true });
+    return finishing && new Drain(finishing, options);
+  }
+
+  private constructor(finishing: Finishing, options: DrainOptions) {
+    this.finishing = finishing;
+    this.#options = options;
+    this.#startedAt = finishing.scope.runtime.clock.now();
+    this.#finishingMs = halfOf(options.timeoutMs);
+    this.#backlogs = cellsOf(finishing.scope).filter(({ queued }) => queued > 0)
+      .map((cell) => [cell, cell.mailbox.taken + cell.queued + cell.mailbox.waitingMessages]);
+    this.#backlog = this.#countBacklog();
+    this.#check();
+  }
+
+  /** Milliseconds since the drain began. */
+  get passedMs(): number {
+    return this.finishing.scope.runtime.clock.now() - this.#startedAt;
+  }
+
+  /** Cancels the timer. */
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #check(): void {
+    const { finishing, passedMs } = this;
+    const { root, timeoutMs, deadlineMs, rootHandlerMs } = this.#options;
+    const handlerMs = handlerMsOf(timeoutMs);
+    const isOver = passedMs >= deadlineMs;
+    let nextMs = Math.min(handlerMs - ABORT_GRACE_MS, deadlineMs - passedMs);
+    for (const cell of cellsOf(finishing.scope)) {
+      if (cell.loop.stop?.drain === false || cell.loop.incarnation?.isClosed) continue;
+      const limitMs = (cell === root ? rootHandlerMs : undefined) ?? cell.options.stopTimeout ?? handlerMs;
+      const graceMs = graceOf(isOver && root === undefined ? Math.min(limitMs, timeoutMs) : limitMs);
+      const leftMs = cell.isBusy
+        ? limitMs - graceMs - Math.min(passedMs, cell.busyMs!)
+        : Math.max(limitMs - graceMs, RECHECK_MS);
+      if (leftMs <= 0 || (isOver && hasWork(cell, finishing.scope))) this.#cutShort(cell, graceMs);
+      else nextMs = Math.min(nextMs, leftMs);
+    }
+    if (isOver) return finishing.end();
+    if (passedMs >= this.#finishingMs) {
+      const backlog = this.#countBacklog();
+      const isShrinking = backlog > 0 && backlog < this.#backlog;
+      this.#backlog = backlog;
+      this.#finishingMs = isShrinking ? passedMs + STOP_TIMEOUT_MS : Infinity;
+      if (!isShrinking) finishing.end();
+    }
+    nextMs = Math.min(nextMs, this.#finishingMs - passedMs);
+    this.#timer = finishing.scope.runtime.clock.schedule(nextMs, () => this.#check());
+  }
+
+  #countBacklog(): number {
+    let count = 0;
+    for (const [cell, end] of this.#backlogs) if (cell.queued > 0) count += Math.max(0, end - cell.mailbox.taken);
+    return count;
+  }
+
+  #cutShort(cell: Cell, graceMs: number): void {
+    const { root } = this.#options;
+    const reason = root === undefined ? "shutdown" : cell === root ? "stopped" : "parent";
+    // The first request makes the reports name the drain.
+    cell.requestStop(reason, { drain: true, timeout: Infinity });
+    cell.requestStop(reason, { timeout: graceMs });
+  }
+}
+
+/** Drains an actor and its descendants. From now on, the actor takes messages only from those. */
+export async function drainSubtree(root: Cell, timeout: number | undefined): Promise<void> {
+  const limitMs = timeout ?? root.options.stopTimeout;
+  const timeoutMs = limitMs ?? Infinity;
+  const options = { root, timeoutMs, deadlineMs: timeoutMs - graceOf(timeoutMs), rootHandlerMs: timeout };
+  const drain = root.isStopping ? undefined : Drain.begin(root.runtime, options);
+  if (drain !== undefined) {
+    refuseOutsiders(root);
+    await drain.finishing.done;
+    if (limitMs !== undefined) timeout = Math.max(0, limitMs - drain.passedMs);
+  }
+  root.requestStop("stopped", { drain: root.needsDrain, timeout });
+  await root.closed;
+  drain?.close();
+}
+
+function refuseOutsiders(root: Cell): void {
+  root.isAlive = false;
+  countStopRequest();
+  let waiter = root.mailboxIfAny?.senderQueueIfAny?.first;
+  while (waiter !== undefined) {
+    const { next } = waiter;
+    if (!waiter.isTurn && !waiter.isDone && !takesFrom(root, waiter.from)) waiter.leave("closed");
+    waiter = next;
+  }
+  tellStopping(root.addr);
+}
+
+/** Whether an actor that is closed to others takes a message from `sender`, because both finish their work together. */
+export function takesFrom(cell: Cell, sender: Cell | undefined): boolean {
+  if (cell.loop.stop?.isCutOff) cutOff(sender);
+  if (cell.isStopping) return false;
+  while (sender !== undefined && sender !== cell) sender = sender.parent;
+  return sender !== undefined;
+}
+
+/**
+ * Call it when a send is refused because its client, node or entities have closed. The sender's next jobs would be half
+ * done too, so its drain ends after the current handler, and so do the drains of the actors that then send to it.
+ */
+export function cutOff(sender: Cell | undefined = currentSender()): void {
+  // The host of an actor by key decides when that actor stops.
+  if (sender === undefined || sender.options[LABEL] !== undefined) return;
+  if (sender.loop.incarnation?.isClosed !== false || !(sender.loop.stop?.drain ?? isFinishing(sender))) return;
+  const isShutdown = sender.runtime.finishings?.has(undefined);
+  sender.requestStop(isShutdown ? "shutdown" : "stopped", { drain: true });
+  // Unlike a plain stop, this aborts no signal, so that the handler can undo its half of the job.
+  Object.assign(sender.loop.stop!, { drain: false, isCutOff: true });
+}
