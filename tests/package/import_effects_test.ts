@@ -21,7 +21,7 @@ Deno.test("importing the library adds no listener, and the first ActorSystem add
   const { stdout } = await new Deno.Command(Deno.execPath(), { args, cwd: ROOT, stderr: "inherit" }).output();
   assertEquals(JSON.parse(new TextDecoder().decode(stdout)), {
     byImport: [],
-    byFirst: ["unhandledrejection", "rejectionhandled"],
+    byFirst: ["unhandledrejection", "rejectionhandled", "error"],
     bySecond: [],
   });
 });
