@@ -3,12 +3,12 @@
 import "../../support/dirty_buffers.ts";
 import { assertEquals, assertLess, assertStringIncludes, assertThrows } from "@std/assert";
 import { ask, MethodActor, pool, tell } from "../../../mod.ts";
+import { ClusterNode } from "../../../cluster/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { decodeProbe } from "../../../remote/wire/cycle_probe.ts";
 import { Entities, entity } from "../../../src/durable/mod.ts";
 import { ActorSystem } from "../../../src/system.ts";
-import { heavyTest } from "../../support/long.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { type Host, startNode } from "../stage.ts";
@@ -215,8 +215,14 @@ test("a tell that an earlier handler has left behind closes no cycle", async () 
 });
 
 /** Rooms by key on two nodes. Each post is told to a room of the other node. */
-async function playRooms(keys: number, posts: number): Promise<number> {
-  const { sim, a, b } = await nodes();
+async function playRooms(keys: number, posts: number, limits: { sendBytesMax?: number } = {}): Promise<number> {
+  const sim = new Simulation({ seed: 1 });
+  const start = (name: string) =>
+    sim.start(name, async (process) => {
+      const node = new ClusterNode(name, process.addr, { ...process, ...limits });
+      await node.join(["a:7000"]);
+      return await Entities.open(new ActorSystem(process), { node });
+    });
   let heard = 0;
   class Room extends MethodActor {
     readonly #other: (key: string) => { hear(): Promise<unknown> };
@@ -232,7 +238,7 @@ async function playRooms(keys: number, posts: number): Promise<number> {
     }
   }
   const kinds = [entity<Room>("east"), entity<Room>("west")];
-  const sides = await sim.run(Promise.all([a, b].map(({ system, node }) => Entities.open(system, { node }))));
+  const sides = [await start("a"), await start("b")];
   const otherOf = (side: number) => (key: string) => tell(sides[side]!.at(kinds[1 - side]!, key));
   for (const side of [0, 1]) sides[side]!.hostInMemory(kinds[side]!, () => new Room(otherOf(side)), { capacity: 4 });
   await sim.advance(2_000);
@@ -247,8 +253,8 @@ test("cycles among many keys, which share their lanes, make progress", async () 
   assertEquals(await playRooms(40, 3_000), 6_000);
 });
 
-heavyTest("a cycle of keys makes progress behind a burst that has filled the connection", async () => {
-  assertEquals(await playRooms(1, 11_000), 22_000);
+test("a cycle of keys makes progress behind a burst that has filled the connection", async () => {
+  assertEquals(await playRooms(1, 400, { sendBytesMax: 10_000 }), 800);
 });
 
 test("decodeProbe() refuses a payload that is no probe", () => {
