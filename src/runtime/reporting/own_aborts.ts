@@ -26,8 +26,8 @@ export function newAbortReason(message: string): DOMException {
 }
 
 /**
- * Whether an uncaught error only says that Cinema has aborted a signal. An error that merely has the reason as its cause
- * may say that the program has failed.
+ * Whether an uncaught error only says that Cinema has aborted a signal. An error that merely has the reason as its
+ * cause may say that the program has failed.
  */
 export function isOwnAbort(error: unknown, kind: "exception" | "rejection"): boolean {
   const reason = reasonIn(error);

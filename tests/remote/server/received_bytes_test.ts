@@ -4,6 +4,7 @@ import { Simulation } from "../../../cluster/testing/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { serve } from "../stage.ts";
+import "../../support/dirty_buffers.ts";
 import "../../support/quiet.ts";
 
 class Archive extends MethodActor {

@@ -7,7 +7,7 @@ import { ignore } from "../../../../src/base/waiting/ignore.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 
-/** Passes a signal to a stream of Node.js that has no listener for `error`. The test fails if that event is uncaught. */
+/** Passes a signal to a stream of Node.js that has no listener for `error`. An uncaught event fails the test. */
 async function assertAbortIsMuted(run: (open: (signal: AbortSignal) => void) => Promise<unknown>): Promise<void> {
   using log = recordLog();
   const closed = Promise.withResolvers<PassThrough>();
