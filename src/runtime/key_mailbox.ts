@@ -25,14 +25,13 @@ const SKIPPED: LocalEnvelope = new LocalEnvelope(undefined, 0, undefined, { run(
 export class KeyMailbox extends Mailbox {
   /** The actor that has the mailbox. */
   owner: Cell;
-  /** How many owners in a row have ended before they took a message. */
-  failedStarts = 0;
-  /** Whether the key has given up these messages, so that they must not be resent either. */
-  hasEnded = false;
+  /** How many owners in a row have ended before they took a message. Only declared, to save memory. */
+  declare failedStarts?: number;
+  /** Whether the key has given up these messages, so that they must not be resent either. Only declared too. */
+  declare hasEnded?: boolean;
   #ownEntries: Queue<Queued> | undefined;
   /** How many own entries of earlier owners are still in the stream. They precede those of the owner. */
   #staleCount = 0;
-  #keyTellCount = 0;
 
   constructor(owner: Cell) {
     super(owner.options, owner.loop);
@@ -44,22 +43,15 @@ export class KeyMailbox extends Mailbox {
     return this.queued > this.#staleCount + (this.#ownEntries?.length ?? 0) || this.waitingMessages > 0;
   }
 
-  /** Whether the mailbox may hold tells to the key, which no sender would repeat. */
-  get hasKeyTells(): boolean {
-    return this.#keyTellCount > 0 || this.waitingMessages > 0;
-  }
-
   override accept(entry: Queued, size: number = weightOf(entry)): void {
     if (!isForKey(entry)) (this.#ownEntries ??= new Queue()).push(entry);
-    else if (entry.ask === undefined) this.#keyTellCount++;
     super.accept(entry, size);
   }
 
   override take(): Queued {
     const entry = super.take();
     if (!isForKey(entry)) return this.#removeOwnEntry() ? entry : SKIPPED;
-    if (entry.ask === undefined) this.#keyTellCount--;
-    else entry.ask.bindToOwner();
+    entry.ask?.bindToOwner();
     return entry;
   }
 
@@ -89,12 +81,13 @@ export class KeyMailbox extends Mailbox {
 
   /**
    * Lets tells exceed the bound until the owner takes a message. Call it while the owner waits for its predecessor,
-   * which may be their sender, or wait for their sender.
+   * which may be their sender, or wait for their sender. Returns whether a further tell fits.
    */
-  liftBound(waitingTells: readonly Waiter[] = []): void {
+  liftBound(waitingTells: readonly Waiter[] = []): boolean {
     const overflow = Overflow.of(this.owner);
     const left = (this.owner.options.maxWaiting ?? WAITING_MAX) - overflow.used;
     overflow.release(waitingTells, { lastTurn: this.taken, left });
+    return left > 0;
   }
 
   /** Removes the oldest own entry from the count. Returns whether it belongs to the owner. */

@@ -380,7 +380,7 @@ Deno.test("a join that waits or times out logs its seeds and the cause, unless t
   await clock.advance(60_000);
   assertEquals(records.map(({ code, error }) => [code, error]), [["join-waiting", error]]);
   assertStringIncludes(records[0]!.message, "a:1 (Connection refused), b:1 (no answer)");
-  assertStringIncludes(records[0]!.message, "Do not pass firstAfter if you use exclusive or handover");
+  assertStringIncludes(records[0]!.message, "Do not pass firstAfter if you use hostInMemory");
 
   const late = new AbortController();
   const finished = joining.finish(late.signal);

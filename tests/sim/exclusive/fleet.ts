@@ -120,7 +120,9 @@ export class Fleet {
     // A known limit: a lone seed can claim a moving shard in the store, which costs its states as a kill would.
     if (isApart && this.#store !== undefined) this.#workload.lives.recordKill();
     // A known limit: after a kill, the others take the lone seed for its ended run, and claim its shards as well.
-    const followsKill = this.all.findLast((earlier) => earlier.id === id && earlier !== member)?.wasKilled;
+    // A partition hides a leave from them, with the same result.
+    const earlierRun = this.all.findLast((earlier) => earlier.id === id && earlier !== member);
+    const followsKill = earlierRun !== undefined && (earlierRun.wasKilled || this.#scene.level === "partitions");
     if (isApart && this.#store !== undefined && followsKill) this.markAway(id, { isUnfenced: true });
     member.wasApart = isApart && this.#store === undefined;
     if (member.wasApart) this.#scene.apart.add(member);

@@ -174,6 +174,14 @@ test("a stopped hook may tell its own key more than the mailbox holds", async ()
   assertEquals(office.lives, [[0], range(1, 20)]);
 });
 
+test("trySend() exceeds the bound by maxWaiting while the previous actor stops", async () => {
+  await using office = await Office.open({ capacity: 2, maxWaiting: 3, after: { 0: stop }, stopped: work });
+  await ask(office.printer).print({ page: 0 });
+  const refused = range(1, 8).filter((page) => office.printer.trySend({ type: "print", page }) === "full");
+  await office.system.clock.advance(1_000);
+  assertEquals({ refused, lives: office.lives }, { refused: [6, 7], lives: [[0], range(1, 6)] });
+});
+
 test("a handler that stops its actor may await a tell to its own full mailbox", async () => {
   const tellAndStop: Hook = (ctx, printer) => {
     const sent = tell(printer).print({ page: 6 });
@@ -232,4 +240,31 @@ testBoth("the tells behind a failure in a move are handled before later ones", a
   await fleet.add(web, "3", ["a"]);
   await fleet.sim.run(closed);
   assertEquals({ handled: handled(), overlaps: fleet.overlaps }, { handled: ["1", "2", "3"], overlaps: [] });
+});
+
+testBoth("the asks behind a failure in a move are handled before later ones", async (fleet) => {
+  const old = await fleet.start("old", {});
+  const list = ask((await fleet.start("web")).entities.at(Lists, "a"));
+  const add = (item: string, ms: number) => list.add({ item, ms }, { timeout: 20_000 });
+  const calls = [add("1", 5_000), list.fail({}, { timeout: 20_000 }).catch(() => {}), add("2", 0)];
+  await fleet.sim.advance(1_000);
+  await fleet.start("new", {});
+  const closed = old.entities.close();
+  await fleet.sim.advance(1_000);
+  await fleet.sim.run(Promise.all([...calls, add("3", 0), closed]));
+  assertEquals(fleet.lives.flatMap(({ items }) => items), ["1", "2", "3"]);
+});
+
+testBoth("local asks that wait for room when their key moves are handled in order", async (fleet) => {
+  const old = await fleet.start("old", { capacity: 2 });
+  const list = old.entities.at(Lists, "a");
+  const items = range(0, 12).map(String);
+  const calls = items.map((item, n) => (n % 3 === 2 ? tell : ask)(list).add({ item, ms: 400 }, { timeout: 20_000 }));
+  await fleet.sim.advance(1_000);
+  await fleet.start("new", {});
+  await fleet.sim.advance(500);
+  await fleet.sim.run(Promise.all([...calls, old.entities.close()]));
+  await fleet.sim.advance(5_000);
+  assertEquals(fleet.lives.flatMap(({ items }) => items), items);
+  assertEquals(fleet.lives.at(-1)!.node, "new");
 });
