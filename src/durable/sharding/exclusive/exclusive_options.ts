@@ -1,5 +1,5 @@
 /**
- * The dependencies that the parts of an exclusive kind share.
+ * The dependencies that the parts of an in-memory kind share.
  * @module
  */
 

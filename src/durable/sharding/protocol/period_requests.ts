@@ -1,5 +1,5 @@
 /**
- * The requests that nodes send each other about an exclusive kind, and their responses. An _ownership period_ is the
+ * The requests that nodes send each other about an in-memory kind, and their responses. An _ownership period_ is the
  * time for which one node has one shard. Each request is safe to repeat. The result is undefined if the receiver does
  * not know the kind, period or request. On the wire, a period is called `term`, and its successor `heir`.
  *
@@ -16,7 +16,7 @@
  * 6. The old period checks that its `states` are wanted, until all are acknowledged.
  *
  * A member has a shard while its period is open, and without a store also while its own placement assigns the shard to
- * it. Only `handover` carries states. With `exclusive` alone, the factory gets none, and the last step does not occur.
+ * it. Only `handover` carries states. Without it, the factory gets none, and the last step does not occur.
  *
  * With a store, the next owner needs the claim before it asks the members. The old owner releases it before the drain
  * has ended only if all other hosts have one of the options. Otherwise messages wait on the old owner, as in an
