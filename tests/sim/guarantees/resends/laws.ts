@@ -11,15 +11,14 @@ import { type Call, TIMEOUT_MS_MAX } from "./plan.ts";
 export const LAWS = {
   "at most once": "A call without an idempotency key is never handled twice.",
   "a call with a key is resent": "A call with an idempotency key gets through although its connections are reset.",
-  "a resent call is recognized": "A node does not handle a call again that is resent to it.",
+  "a resent call is recognized": "No node handles a call again that is resent.",
   "not-delivered is true": "A call that is refused or fails as not delivered was not handled in any of its attempts.",
   "a repeated key is handled": "An ask gets the reply to its own message, even if an earlier call had the same key.",
 } as const;
 
 export const EXCUSES = {
-  "the key has moved between two attempts": "if it has moved meanwhile",
   "a close times out during a handover": "times out during a `handover`",
-  "the first reply was too long to keep": "can handle the call twice",
+  "the first reply was too long to keep": "If the first result is lost",
 } as const;
 
 export type ResendsHistory = History<keyof typeof LAWS, keyof typeof EXCUSES>;
@@ -55,14 +54,12 @@ export function judge({ id, call, handledOn, result = "open", repliedId = id }: 
   const isOnlyReset = troubles.every(({ kind }) => kind === "reset" || kind === "resets");
   if (isOnlyReset && call.idempotencyKey !== undefined && call.timeout === TIMEOUT_MS_MAX) {
     history.cover("a call with a key is resent", "a resent call is recognized");
-    if (handledOn.length === 0 || !["answered", "sent"].includes(result)) violate("a call with a key is resent");
+    const isReplyLost = call.kind === "ask" && call.replyLength > KEPT_LENGTH_MAX && result === "unknown";
+    if (isReplyLost && handledOn.length > 0) history.excuse("the first reply was too long to keep");
+    else if (handledOn.length === 0 || !["answered", "sent"].includes(result)) violate("a call with a key is resent");
   }
   if (UNDELIVERED.includes(result) && handledOn.length > 0) violate("not-delivered is true");
   if (repliedId !== id) violate("a repeated key is handled");
   if (handledOn.length < 2) return;
-  if (call.idempotencyKey === undefined) return violate("at most once");
-  if (new Set(handledOn).size === handledOn.length) return history.excuse("the key has moved between two attempts");
-  const isReplyTooLong = call.kind === "ask" && call.replyLength > KEPT_LENGTH_MAX;
-  if (isReplyTooLong) history.excuse("the first reply was too long to keep");
-  else violate("a resent call is recognized");
+  violate(call.idempotencyKey === undefined ? "at most once" : "a resent call is recognized");
 }
