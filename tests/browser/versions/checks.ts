@@ -40,6 +40,10 @@ const PARTS: readonly PagePart[] = [
       "javascript.builtins.Symbol.asyncDispose": ["src/system.ts"],
       // This closes a connection of a Deno listener, which a page does not have.
       "javascript.builtins.Promise.try": ["src/runtime/running/stream_pump.ts"],
+      // Only a byte stream gets here, which a browser without these cannot create.
+      "api.ReadableByteStreamController.byobRequest": ["src/runtime/sending/streams_in_reply.ts"],
+      "api.ReadableStreamBYOBRequest.respond": ["src/runtime/sending/streams_in_reply.ts"],
+      "api.ReadableStreamBYOBReader.releaseLock": ["src/runtime/sending/streams_in_reply.ts"],
     },
   },
   {
