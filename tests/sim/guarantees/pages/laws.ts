@@ -70,7 +70,7 @@ export function checkStart(history: Judged, { who, start }: Page): void {
 /** `handled` has the id of each entry in the target's log. A reply is the position of its call there. */
 export function checkCalls(history: Judged, page: Page, target: Call["target"], handled: readonly string[]): void {
   const calls = page.calls.filter((call) => call.target === target);
-  for (const [index, { id, outcome, reply }] of calls.entries()) {
+  for (const [index, { id, outcome, reply, firstConnection }] of calls.entries()) {
     const violate = (law: keyof typeof LAWS, text: string) => history.violate(law, `${id} ${text}`, page.who);
     const times = handled.filter((other) => other === id).length;
     const position = handled.indexOf(id) + 1;
@@ -93,8 +93,10 @@ export function checkCalls(history: Judged, page: Page, target: Call["target"], 
     }
     const overtaker = calls.slice(index + 1).find((later) => handled.slice(0, position).includes(later.id));
     if (overtaker === undefined) continue;
-    if (isAbandoned) history.excuse("an abandoned call comes late");
-    else violate("calls keep their order", `is handled after ${overtaker.id}`);
+    const hasReconnected = overtaker.lastConnection !== firstConnection;
+    if (outcome === "unknown" || (outcome === "aborted" && hasReconnected)) {
+      history.excuse("an abandoned call comes late");
+    } else violate("calls keep their order", `is handled after ${overtaker.id}`);
   }
 }
 

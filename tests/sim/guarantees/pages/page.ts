@@ -20,6 +20,9 @@ export interface Call {
   readonly target: "room" | "draft";
   outcome?: "ok" | "aborted" | CallError["outcome"];
   reply?: unknown;
+  /** The number of the page's connection when the call was made, and when it settled. */
+  firstConnection?: number;
+  lastConnection?: number;
 }
 
 type Followed = { readonly kind: "reset" } | { readonly kind: "event"; readonly event: { readonly id: string } };
@@ -156,8 +159,10 @@ export class Page {
     const settle = (outcome: NonNullable<Call["outcome"]>, value: unknown) => {
       call.outcome = outcome;
       call.reply = value;
+      call.lastConnection = this.connectedAt.length;
       history.note(this.who, `learns of ${call.id}: ${outcome}, ${value}`);
     };
+    call.firstConnection = Math.max(1, this.connectedAt.length);
     history.note(this.who, `sends ${call.id} to its ${call.target}`);
     this.#pending.push(reply.then((value) => settle("ok", value), (error) => settle(outcomeOf(error), `${error}`)));
   }
