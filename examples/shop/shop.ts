@@ -165,7 +165,6 @@ export async function countBooks(entities: Entities): Promise<Books> {
   const orders = { done: 0, undone: 0, open: 0 };
   // Count the orders first: once an order has ended, its refund has arrived.
   for await (const key of entities.keys(Orders)) {
-    // The server of main.ts needs no timeout here: it hosts the orders itself, and a status does not wait for steps.
     const { kind } = await entities.at(Orders, key).status();
     orders[kind === "done" || kind === "undone" ? kind : "open"]++;
   }

@@ -305,6 +305,14 @@ const WORKFLOWS: Row[] = [
     ],
   },
   {
+    says: "A step without an `undo` begins no attempt",
+    laws: [
+      "workflows: a cancellation ends the attempts",
+      "workflows: no attempt begins after the timeout",
+      "repairs: a cancelled run begins no step",
+    ],
+  },
+  {
     says: "One key starts one workflow",
     laws: ["workflows: one key starts one workflow"],
   },

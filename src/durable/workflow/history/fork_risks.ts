@@ -1,6 +1,6 @@
 /**
- * The ways in which the new key of a fork may do harm. `fork()` rejects only a fork that is certain to go wrong, and
- * warns of the others. The same history can be harmless: a second run of a child may be what the operator wants.
+ * The ways in which the new key of a fork may do harm. `fork()` rejects a fork that is certain to go wrong or that
+ * would run a child twice, and warns of the others.
  * @module
  */
 
@@ -21,6 +21,8 @@ export type ForkRisk =
     readonly type: "second-child";
     readonly child: DurableAddress;
     readonly newKey: string;
+    /** Whether the fork would start or call the new child, and not only tell or cancel it. */
+    readonly isCertain: boolean;
     readonly forkedAt: number;
     readonly hasEarlierRounds: boolean;
   }
@@ -52,8 +54,8 @@ export function textOfRisk(risk: ForkRisk, to: string, others: number): string {
         `forever${more}`;
     case "second-child":
       return `${fork} will use /${entityIdOf(risk.child.kind, risk.newKey)} in place of ${child}, which was started ` +
-        "in a step, by another program or before again(). So the old child gets nothing from the fork, and its work " +
-        `may be done a second time. If that is wrong, terminate the fork and its new child${more}`;
+        "in a step, by another program or before again(). So the old child gets no message or cancellation from " +
+        `the fork: send those yourself${more}`;
     case "claimed-undo":
       return `${fork} cannot call ${child} with an undo, because an earlier call has claimed that undo. If its code ` +
         "makes that call, the call is rejected and the fork is undone, or with the option rerun the child runs " +

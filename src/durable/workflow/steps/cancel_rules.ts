@@ -3,7 +3,7 @@
  *
  * - A step that has not started is dropped, and so is a held step that has nothing to undo.
  * - A step with `abortOnCancel` is abandoned immediately.
- * - Any other step finishes its attempt. If that fails or times out, {@linkcode retriesOf} decides on a retry.
+ * - Any other step finishes its attempt. {@linkcode attemptsLeftOf} decides on further ones.
  *
  * An abandoned step may have taken effect, so it is undone before the workflow function receives its error.
  *
@@ -16,10 +16,15 @@ import type { Retries } from "../history/lifecycle.ts";
 import type { StoredRejection } from "../history/refusal.ts";
 import type { AttemptRecord } from "../history/attempt_record.ts";
 
+/** The most attempts, in all, of a cancelled step with an undo. With the default backoff, they take four minutes. */
+export const CANCELLED_TRIES = 10;
+
 /** Which steps the workflow still needs. */
 export interface StepNeeds {
   /** Whether the whole workflow function has been cancelled. */
   readonly isCancelled: boolean;
+  /** Whether the run ends under the strict rules; see `code/lenient_end.ts`. */
+  readonly isStrict: boolean;
   /** Whether the workflow needs no more steps, apart from undos. */
   readonly needsNone: boolean;
   /** How to treat unawaited steps, such as those of a branch that lost a race, by step name. */
@@ -31,6 +36,7 @@ export interface StepNeeds {
 /** The default for a workflow in which nothing is cancelled. */
 export const ALL_STEPS_NEEDED: StepNeeds = {
   isCancelled: false,
+  isStrict: true,
   needsNone: false,
   unawaitedActions: undefined,
   retries: "all",
@@ -51,19 +57,38 @@ export function isAborted(needs: StepNeeds, step: Step): boolean {
 }
 
 /** Whether a step is still retried: always, only if it has an undo, or never. */
-export function retriesOf(needs: StepNeeds, step: Step): Retries {
+function retriesOf(needs: StepNeeds, step: Step): Retries {
   const stepRetries = actionOf(needs, step)?.retries;
   if (stepRetries === undefined) return "all";
   return stepRetries === "all" || needs.retries === "none" ? needs.retries : stepRetries;
+}
+
+/** The attempts that a step may still begin. */
+export type AttemptsLeft =
+  | "all"
+  /** Up to {@linkcode CANCELLED_TRIES}. An undo may need the step's result, so a brief failure is still retried. */
+  | "bounded"
+  /** The attempt that is due is made, even if a restart has interrupted it, but is not retried. */
+  | "no retry"
+  | "none";
+
+/** Decides which attempts a step may still begin. `needsUndo` says whether it is undone if it is abandoned. */
+export function attemptsLeftOf(needs: StepNeeds, step: Step, needsUndo: boolean): AttemptsLeft {
+  const retries = retriesOf(needs, step);
+  if (!isCancelled(needs, step)) return retries === "all" ? "all" : "no retry";
+  if (needsUndo) return retries === "none" ? "no retry" : "bounded";
+  if (retries === "all") return "all";
+  return needs.isStrict ? "none" : "no retry";
 }
 
 /** Returns the error that the workflow function receives for a step that was aborted or ran out of attempts. */
 export function rejectionOfAbandoned(
   needs: StepNeeds,
   step: Step,
-  { failures = 1, error, thrown }: AttemptRecord,
+  { failures = 0, error, thrown }: AttemptRecord,
 ): StoredRejection {
-  const count = Math.min(step.policy.tries, retriesOf(needs, step) === "all" ? Infinity : failures);
-  const why = isAborted(needs, step) ? "was aborted" : `failed ${count === 1 ? "once" : `${count} times`}`;
+  const count = Math.min(step.policy.tries, actionOf(needs, step) === undefined ? Infinity : failures);
+  const failed = `failed ${count === 1 ? "once" : `${count} times`}`;
+  const why = isAborted(needs, step) || count === 0 ? "was aborted" : failed;
   return { text: `Step "${step.command.name}" ${why}`, cause: error, thrown, isGivenUp: true };
 }

@@ -7,6 +7,8 @@ export const LAWS = {
     "A repair fails only near a fault other than a graceful shutdown, and its error has an outcome.",
   "no run is added": "Among racing repairs, a key has no more runs than starts and reruns that may have succeeded.",
   "a repaired workflow ends": "Once it is resumed and cancelled, and its undos work, each workflow ends.",
+  "a cancelled run begins no step":
+    "Once cancel() has returned true, no repair or restart lets a step of that run begin.",
   "money balances": "A done run keeps its payments. An undone one refunds them, unless an operator has prevented that.",
   "no slot leaks": "When all workflows have ended, the queues are empty.",
   "a reader ends": "Each reader of output ends with its workflow, or fails because of a deletion or its own shutdown.",

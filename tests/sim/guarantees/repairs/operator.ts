@@ -33,6 +33,8 @@ export abstract class Operator {
   /** The key of the order's latest workflow. */
   protected key: string;
   readonly #readers: Reader[] = [];
+  /** For each accepted cancel, the runs that its key had before the call, and the number of attempts at its answer. */
+  readonly #cancels: { readonly runs: readonly string[]; readonly attemptCount: number }[] = [];
 
   constructor(desk: Desk, { program, moves }: Order) {
     this.desk = desk;
@@ -52,6 +54,7 @@ export abstract class Operator {
     const sight = await this.look(this.key);
     return (history) => {
       this.#checkMoney(history, sight);
+      this.#checkCancels(history);
       for (const reader of this.#readers) reader.judge(history, this.possibleCount("delete") > 0);
     };
   }
@@ -80,7 +83,9 @@ export abstract class Operator {
     const key = verb === "fork" ? forkKeyOf(move) : this.key;
     const call = { method: `WorkflowRef.${verb}`, id, subject: this.program.order, key, from };
     this.answers.set(move, "unknown");
+    const runs = this.books.attempts.filter((run) => run.startsWith(`${key}@`));
     const answer = await this.desk.call(call, (entities) => this.#perform(entities, move, target));
+    if (verb === "cancel" && answer === true) this.#cancels.push({ runs, attemptCount: this.books.attempts.length });
     this.answers.set(move, answer);
     return answer;
   }
@@ -102,6 +107,14 @@ export abstract class Operator {
         return ref.fork(forkKeyOf(move), stage === null ? {} : { from: idStepOf(stage) });
       default:
         return ref[verb]();
+    }
+  }
+
+  #checkCancels(history: History<Law>): void {
+    for (const { runs, attemptCount } of this.#cancels) {
+      if (runs.length > 0) history.cover("a cancelled run begins no step");
+      const late = this.books.attempts.slice(attemptCount).find((run) => runs.includes(run));
+      if (late !== undefined) history.violate("a cancelled run begins no step", `${late} does`, this.program.order);
     }
   }
 

@@ -32,6 +32,8 @@ export class Books {
   /** The idempotency keys of the first step, of which each run has its own. */
   readonly runs: Set<string> = new Set();
   readonly refunded: Set<string> = new Set();
+  /** The id of the run of each attempt after the first step, in order. */
+  readonly attempts: string[] = [];
   /** For each payment, the idempotency keys with which it was charged. */
   readonly #charges: Map<string, Set<string>> = new Map();
   /** Whether the obstacles of the undos are gone. */
@@ -86,13 +88,20 @@ async function fulfil(program: Program, ctx: WorkflowContext<Program>, host: Run
   const run = runIdOf(ctx.key, firstId);
   const results: string[] = [];
   for (const [index, stage] of program.stages.entries()) {
-    const id = await ctx.step(idStepOf(index), ({ idempotencyKey }) => idempotencyKey);
+    const id = await ctx.step(idStepOf(index), ({ idempotencyKey }) => {
+      books.attempts.push(run);
+      return idempotencyKey;
+    });
     if (stage.is === "sleep") await ctx.sleep(DAY_MS);
     else if (stage.is === "call") await ctx.call(Parcels, `${ctx.key}/${id}`, undefined);
     else {
       const payment = { id, stage, host, books };
       const chunk = `${run} ${payStepOf(index)}`;
-      const result = await ctx.step(payStepOf(index), (step) => pay(payment, chunk, step), {
+      const attempt = (step: StepContext) => {
+        books.attempts.push(run);
+        return pay(payment, chunk, step);
+      };
+      const result = await ctx.step(payStepOf(index), attempt, {
         undo: () => refund(payment),
         abortOnCancel: true,
         // A write of output can fail with the store, and that must not leave the step stuck.

@@ -121,6 +121,7 @@ async function read(entities: Entities, record: WorkflowRecord, setup: Setup): P
       history.note(dossier.key, `is ${status}: ${JSON.stringify(dossier.job.actions)}`);
       checkStart(history, record, dossier, status);
       steps.checkRestarts(dossier, setup);
+      steps.checkStops(dossier, setup);
       if (!isEnd(status)) continue;
       checkEnd(history, dossier, status, setup);
       checkMessages(history, record, dossier, status);

@@ -72,7 +72,9 @@ class Client {
   }
 
   async #cancel(early: boolean): Promise<void> {
-    if (await this.#ref().cancel("", { timeout: TIMEOUT_MS, early })) this.#dossier.isCancelled = true;
+    if (!await this.#ref().cancel("", { timeout: TIMEOUT_MS, early })) return;
+    this.#dossier.isCancelled = true;
+    this.#dossier.cancelledSince = Math.min(this.#dossier.cancelledSince, this.#record.replicas.tick());
   }
 
   async #operate(operation: Operation, number: number): Promise<void> {

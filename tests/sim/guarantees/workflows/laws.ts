@@ -10,6 +10,10 @@ export const LAWS = {
   "a wait outlasts a failed read": "A wait fails only as not delivered or unknown, and never with the store's error.",
   "an end is final": "The result that a caller gets is the one that the workflow keeps.",
   "an accepted cancel undoes": "A workflow whose cancel has returned true is not done.",
+  "a cancellation ends the attempts":
+    "Outside a shield, a cancelled step without an undo begins no attempt, and one with an undo has at most ten.",
+  "no attempt begins after the timeout":
+    "Outside a shield, no step without an undo begins after its workflow's timeout.",
   "nothing is undone without a reason": "Only a client, a timeout, a rejection, a parent or a busy queue undoes it.",
   "a message is received once": "A workflow receives each message at most once, however often it is sent with its key.",
   "an accepted message is received or reported": "A workflow receives each accepted message, or reports it at its end.",

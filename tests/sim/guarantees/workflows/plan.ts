@@ -131,6 +131,10 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
   return { setup, steps: [...faults, ...orders, ...interrupted, ...drawBacklog(dice)].sort((a, b) => a.at - b.at) };
 }
 
+export function isShielded({ actions }: Job, { name }: Task): boolean {
+  return actions.some((action) => action.is === "shield" && action.parts[0]!.name === name);
+}
+
 /** An order without each of its actions, and without each of its calls. */
 export function simplify(step: Step): Step[] {
   if (step.kind !== "order") return [];

@@ -28,6 +28,10 @@ export interface Attempt {
   readonly idempotencyKey: string;
   /** A tick, which is also the attempt's nonce. */
   readonly began: number;
+  /** The time of the simulation at which it began. */
+  readonly beganAt: number;
+  /** See `StepContext.attempt`. */
+  readonly number: number;
   ended?: number;
   hasSucceeded?: boolean;
 }
@@ -64,6 +68,8 @@ export class Dossier {
   readonly waits: Wait[] = [];
   /** Whether a cancel was told that it has taken effect. */
   isCancelled = false;
+  /** The tick at which that was first told. */
+  cancelledSince: number = Infinity;
   isBugFixed = false;
   /** The accepted starts of its key in the kind with `rerun`, each with those that were accepted before it was sent. */
   readonly restarts: Map<string, readonly string[]> = new Map();

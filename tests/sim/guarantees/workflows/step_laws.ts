@@ -4,12 +4,16 @@
  */
 
 import type { History } from "../runner/history.ts";
+import { CLOCK_SPEEDS } from "../world/run.ts";
 import type { End } from "./call_laws.ts";
 import type { Law } from "./laws.ts";
-import { type Setup, type Task, tasksOf } from "./plan.ts";
+import { isShielded, type Setup, type Task, tasksOf } from "./plan.ts";
 import { type Attempt, type Dossier, keyOf, type WorkflowRecord } from "./record.ts";
 
 type Judged = History<Law>;
+
+/** How much longer a timeout can take on the slowest clock. */
+const CLOCK_DRIFT_MAX = 1 / Math.min(...CLOCK_SPEEDS);
 
 /** Judges the attempts of a history by the ids that the ledgers have handled. */
 export class StepJudge {
@@ -44,6 +48,24 @@ export class StepJudge {
       const hasTimeout = task !== undefined && task.overrunMs !== null;
       if (hasTimeout || dossier.mayHaveGot("retry")) continue;
       if (this.#record.replicas.setup.weather === "calm") this.#violate("a shutdown repeats no step", id, "ran twice");
+    }
+  }
+
+  /** The laws about the attempts after a cancellation or the timeout. */
+  checkStops({ key, job, cancelledSince }: Dossier, { timeout }: Setup): void {
+    const attempts = this.#record.attempts.filter((attempt) => attempt.key === key && !attempt.isUndo);
+    if (attempts.length === 0) return;
+    // The timeout has begun to count by the first attempt.
+    const deadline = attempts[0]!.beganAt + (timeout ?? Infinity) * CLOCK_DRIFT_MAX;
+    if (cancelledSince < Infinity) this.#history.cover("a cancellation ends the attempts");
+    if (timeout !== null) this.#history.cover("no attempt begins after the timeout");
+    for (const { id, began, beganAt, number, run } of attempts) {
+      const task = job.actions.flatMap(tasksOf).find(({ name }) => id.endsWith(` ${name}`))!;
+      if (isShielded(job, task)) continue;
+      const text = `begins attempt ${number} on ${run.name}`;
+      const isAllowed = task.hasUndo && number <= 10;
+      if (began > cancelledSince && !isAllowed) this.#violate("a cancellation ends the attempts", id, text);
+      if (beganAt > deadline && !task.hasUndo) this.#violate("no attempt begins after the timeout", id, text);
     }
   }
 

@@ -128,9 +128,9 @@ test("a cancel() that returns true between a workflow's cancel and its start app
   });
 });
 
-test("a client's cancel() applies to a start that was sent within a second, whatever the starter cancels", async () => {
+test("a client's cancel() that has found nothing spares each later start, whatever the starter cancels", async () => {
   const world = newWorld();
-  const expected = { within: "not needed", after: "finished" };
+  const expected = { within: "finished", after: "finished" };
   await inProcess(world, async (entities) => {
     for (const key of Object.keys(expected)) await entities.at(Errands, key).cancel("not needed");
   });
@@ -147,12 +147,12 @@ test("a client's cancel() applies to a start that was sent within a second, what
   });
 });
 
-test("a client's cancel() applies to a start that was in flight, even if that arrives long afterwards", async () => {
+test("a client's cancel() applies to a start that was sent before it, and arrives afterwards", async () => {
   const world = newWorld();
-  await inProcess(world, (entities) => entities.at(Errands, "a").cancel());
   await inProcess(world, (entities) => act(entities, "a", "cancel start"), null);
   await world.clock.advance(HOUR);
   await inProcess(world, async (entities) => {
+    assertEquals(await entities.at(Errands, "a").cancel("not needed"), false);
     await world.clock.advance(HOUR);
     assertEquals(await outcomesOf(entities, ["a"]), { a: "not needed" });
   });

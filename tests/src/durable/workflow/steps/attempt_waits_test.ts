@@ -19,6 +19,7 @@ Deno.test("A resumed step waits for shard ownership to be confirmed if the lease
   const cleared = clearance.acquireAfterRestart().then(() => isCleared = true);
   await new ManualClock().settle();
   assertEquals(isCleared, false);
+  unconfirmed = undefined;
   confirmed.resolve();
   await cleared;
 });

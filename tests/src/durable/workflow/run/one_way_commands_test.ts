@@ -1,0 +1,68 @@
+// The commits in which `start`, `tell` and `cancel` are stored.
+
+import { assertEquals } from "@std/assert";
+import { Rejection } from "../../../../../mod.ts";
+import { test } from "../../../../support/pure.ts";
+import { type Code, Counters, live } from "../jobs.ts";
+
+const ADD = { type: "add", n: 1 } as const;
+
+/** How a job ends, and how many of its tells have arrived. */
+function outcomeOf(code: Code): Promise<{ kind: string; told: number }> {
+  return live(code, async (job, clock, entities) => {
+    await job.start(1);
+    await clock.advance(60_000);
+    return { kind: (await job.status()).kind, told: await entities.at(Counters, "c").send({ type: "read" }) };
+  });
+}
+
+test("a cancellation right after the last awaited tell() either prevents the tell, or keeps the result", async () => {
+  const outcomes = new Set<string>();
+  for (let turns = 0; turns < 20; turns++) {
+    await live(async (_, { step, tell }) => {
+      await step("capture", () => {}, { undo() {} });
+      await tell(Counters, "c", ADD);
+      await tell(Counters, "c", ADD);
+    }, async (job, clock, entities) => {
+      await job.start(1);
+      for (let turn = 0; turn < turns; turn++) await clock.yield();
+      await job.cancel();
+      await clock.advance(60_000);
+      outcomes.add(`${(await job.status()).kind} ${await entities.at(Counters, "c").send({ type: "read" })}`);
+    });
+  }
+  assertEquals([...outcomes], ["undone 0", "done 2"]);
+});
+
+test("an awaited tell() arrives once, also if a bug, a Rejection or again() follows it", async () => {
+  const after = (end: Code): Code => async (input, context) => {
+    await context.tell(Counters, "c", ADD);
+    await context.tell(Counters, "c", ADD);
+    return await end(input, context);
+  };
+  assertEquals(await outcomeOf(after(() => Promise.reject(new TypeError("A bug")))), { kind: "held", told: 2 });
+  assertEquals(await outcomeOf(after(() => Promise.reject(new Rejection("No")))), { kind: "undone", told: 2 });
+  const again: Code = async (input, { again }) => input === 1 && await again(2);
+  assertEquals(await outcomeOf(after(again)), { kind: "done", told: 4 });
+});
+
+test("each tell() of a race arrives once", async () => {
+  const code: Code = (_, { race, tell }) => race([() => tell(Counters, "c", ADD), () => tell(Counters, "c", ADD)]);
+  assertEquals(await outcomeOf(code), { kind: "done", told: 2 });
+});
+
+test("an endless loop of awaited tells is committed in parts, and can be cancelled", async () => {
+  await live(async (_, { tell }) => {
+    for (;;) await tell(Counters, "c", ADD);
+  }, async (job, clock, entities) => {
+    await job.start(1);
+    while ((await job.status()).done === 0) await clock.yield();
+    await job.cancel();
+    await clock.advance(60_000);
+    const { kind, done } = await job.status();
+    assertEquals({ kind, told: await entities.at(Counters, "c").send({ type: "read" }) }, {
+      kind: "undone",
+      told: done,
+    });
+  });
+});
