@@ -16,6 +16,7 @@ import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
 import { assertQueueOverridesContinue } from "../fixtures/queue_overrides.ts";
 import { assertReceiptsAreRead } from "../fixtures/receipts.ts";
 import { assertRerunsContinue } from "../fixtures/reruns.ts";
+import { assertDeadlineHolds } from "../fixtures/deadline.ts";
 import { assertStrictContinues } from "../fixtures/strict_continued.ts";
 import { hang, live } from "../jobs.ts";
 import { assertStandstillContinues } from "../fixtures/standstill.ts";
@@ -60,6 +61,12 @@ Deno.test("a fork in a stored fixture joins the children of its original, and wa
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertForksContinue(store);
+  }));
+
+Deno.test("a job in a stored fixture begins no step after its deadline", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertDeadlineHolds(store);
   }));
 
 Deno.test("failed jobs in a stored fixture keep the names of their failed steps", () =>
