@@ -257,7 +257,7 @@ export interface ActorSystemOptions {
 export interface SystemStopOptions {
   /**
    * Whether the actor and its descendants finish their work before they stop. Otherwise queued asks reject with
-   * `MailboxClosedError`, and other queued messages become dead letters. A later stop without `drain` cancels the drain.
+   * `MailboxClosedError`, and other queued messages become dead letters. A later stop without `drain` cancels it.
    *
    * During a drain, the actor takes messages only from itself and its descendants, and refuses other senders that wait
    * for space. See {@linkcode ShutdownOptions.drain} for what counts as work.

@@ -456,7 +456,7 @@ Deno.test("Busy actors do not starve the event loop: timers and sockets still ru
   assertEquals(await response.text(), "served");
   await new Promise((resolve) => setTimeout(resolve, 1));
   assert(turns > before);
-  await system.shutdown();
+  await system.shutdown({ drain: false });
 });
 
 Deno.test("Nothing is left after a shutdown: every actor has ended, every timer is cancelled, and every stream is closed.", async () => {

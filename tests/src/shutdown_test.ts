@@ -228,6 +228,28 @@ test("shutdown() keeps time for the stopped hooks if the backlog is too long", a
   assertMatch(`${stage.unobserved.at(-1)!.error}`, /91 tells .* the drain ran out of time/);
 });
 
+test("shutdown() does not wait for an endless loop of restarts", async () => {
+  const system = new ActorSystem({ onUnobservedFailure: () => {} });
+  system.spawn(() => new Scripted({ started: boom }), { strategy: SupervisorStrategy.restart(Infinity, 1) });
+  await system.clock.yield();
+  const start = system.clock.now();
+  await system.shutdown();
+  assertLess(system.clock.now() - start, 4_000);
+});
+
+test("shutdown() handles the message that an asker sends right after its reply", async () => {
+  await using stage = new Stage();
+  const jobs = new Jobs();
+  const addr = await stage.spawn("a");
+  const askTwice = async () => {
+    await addr.send(jobs.of(10));
+    for (let hop = 0; hop < 20; hop++) await undefined;
+    await addr.send(jobs.of(10));
+  };
+  await Promise.all([askTwice(), durationOf(stage, stage.system.shutdown())]);
+  assertEquals(jobs.done, 2);
+});
+
 test("shutdown() lets a handler spawn actors until the actors stop", async () => {
   await using stage = new Stage();
   const jobs = new Jobs();

@@ -47,7 +47,7 @@ export function handlerMsOf(timeoutMs: number): number {
   return Math.max(STOP_TIMEOUT_MS, halfOf(timeoutMs));
 }
 
-/** How long before the end of a limit the signal aborts, so that a handler can end, and the `stopped` hook still runs. */
+/** How long before the end of a limit the signal aborts, so that a handler can end and `stopped` still runs. */
 function graceOf(limitMs: number): number {
   return Math.min(ABORT_GRACE_MS, Math.floor(limitMs / 20));
 }

@@ -230,6 +230,7 @@ Deno.test("an endless ping-pong between actors keeps running without starving ti
   const before = Player.balls;
   for (let timers = 0; timers < 2_000 && Player.balls <= before + 1_000; timers++) await delay(1);
   assertLess(before + 1_000, Player.balls);
+  await system.shutdown({ drain: false });
 });
 
 // Without a pause between the turns, no answer would ever come.
@@ -242,6 +243,7 @@ Deno.test("an endless ping-pong between actors does not starve an HTTP server", 
     assertEquals(await (await fetch(`http://127.0.0.1:${server.addr.port}/`)).text(), "here");
     assertLess(Player.balls - before, 10 * TURNS_PER_TIMER_MAX);
   }
+  await system.shutdown({ drain: false });
 });
 
 interface Burn extends Message {
