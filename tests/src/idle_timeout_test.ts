@@ -49,11 +49,11 @@ Deno.test("idleTimeout ignores timer ticks, but stream items and a pending LateR
   assertEquals(owing.isAlive, false);
 });
 
-Deno.test("idleTimeout stops an actor whose async interval divides the timeout", async () => {
+Deno.test("idleTimeout stops an actor as soon as the tick of an interval that outlasts the timeout has ended", async () => {
   await using stage = new Stage();
   const addr = await stage.spawn("a", {}, { idleTimeout: 100 });
-  await addr.send(act((ctx) => void ctx.runInterval(50, act((ctx) => ctx.sleep(20)))));
-  await stage.clock.advance(175);
+  await addr.send(act((ctx) => void ctx.runInterval(40, act((ctx) => ctx.sleep(30)))));
+  await stage.clock.advance(115);
   assertEquals(addr.isAlive, false);
 });
 
