@@ -218,7 +218,10 @@ test("a tell by key whose signal has already aborted is logged once", async () =
 
 test("tells by key that find their shard's queue full, or still wait in it at a close, are logged", async () => {
   using chat = await Chat.start("unhosted");
-  const said = chat.say(SHARD_BUFFER_LENGTH_MAX + 1);
+  // The first tells are a burst, on top of which the bound counts.
+  chat.say(SHARD_BUFFER_LENGTH_MAX + 1);
+  await chat.sim.advance(1);
+  const said = chat.say(SHARD_BUFFER_LENGTH_MAX);
   assertEquals(await chat.outcome(), ONE_LOGGED);
   await chat.sim.run(chat.sender.close());
   assertEquals(await said, ["closed", "full"]);
