@@ -292,6 +292,16 @@ test("stop({ drain: true }) refuses outside senders at once, also those that wai
   assertEquals(jobs.done, 2);
 });
 
+test("stop({ drain: true }) leaves a child's handler its own stopTimeout after the deadline", async () => {
+  await using stage = new Stage();
+  const addrs = new Map<string, Addr<Do>>();
+  const root = await stage.spawn("root", parentOf(stage.log, addrs, { child: {} }), { stopTimeout: 100 });
+  addrs.get("child")!.trySend(act(() => pause(stage, 2_000)));
+  stage.take();
+  await durationOf(stage, stage.system.stop(root, { drain: true }));
+  assertEquals(stage.log, ["-child", "-root"]);
+});
+
 test("await using handles each accepted tell in real time", async () => {
   let done = 0;
   {

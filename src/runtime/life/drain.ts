@@ -106,7 +106,10 @@ export class Drain {
       const leftMs = cell.isBusy
         ? limitMs - graceMs - Math.min(passedMs, cell.busyMs!)
         : Math.max(limitMs - graceMs, RECHECK_MS);
-      if (leftMs <= 0 || (isOver && hasWork(cell, finishing.scope))) this.#cutShort(cell, graceMs);
+      // The deadline of a subtree is its root's. The handlers of descendants keep their own stop timeouts.
+      const isDescendant = root !== undefined && cell !== root;
+      if (leftMs <= 0) this.#cutShort(cell, graceMs);
+      else if (isOver && hasWork(cell, finishing.scope)) this.#cutShort(cell, isDescendant ? undefined : graceMs);
       else nextMs = Math.min(nextMs, leftMs);
     }
     if (isOver) return finishing.end();
@@ -127,7 +130,7 @@ export class Drain {
     return count;
   }
 
-  #cutShort(cell: Cell, graceMs: number): void {
+  #cutShort(cell: Cell, graceMs: number | undefined): void {
     const { root } = this.#options;
     const reason = root === undefined ? "shutdown" : cell === root ? "stopped" : "parent";
     // The first request makes the reports name the drain.

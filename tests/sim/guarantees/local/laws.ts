@@ -67,7 +67,9 @@ export class Judge {
   mayBeAbandoned({ instance: { life, abortedAt }, what, beganAt }: Turn): boolean {
     const now = this.#history.now();
     const { stopTimeout = STOP_TIMEOUT_MS, handlerTimeout = Infinity } = life.blueprint.options;
-    if (now >= this.shutdownAt + this.#setup.shutdown.timeout) return true;
+    // A drain keeps the last fifth of the timeout for the `stopped` hooks.
+    const { drain, timeout } = this.#setup.shutdown;
+    if (now >= this.shutdownAt + (drain && what !== "stopped" ? 0.8 * timeout : timeout)) return true;
     let askedAt = Math.min(abortedAt, beganAt + handlerTimeout, this.shutdownAt);
     // A drain aborts the signal only when its time is up, so the stops of all ancestors count too.
     for (let above: Life | undefined = life; above !== undefined; above = above.parent?.life) {
