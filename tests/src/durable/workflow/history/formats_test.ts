@@ -16,7 +16,7 @@ import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
 import { assertQueueOverridesContinue } from "../fixtures/queue_overrides.ts";
 import { assertReceiptsAreRead } from "../fixtures/receipts.ts";
 import { assertRerunsContinue } from "../fixtures/reruns.ts";
-import { assertDeadlineHolds } from "../fixtures/deadline.ts";
+import { attemptsAfterDeadline } from "../fixtures/deadline.ts";
 import { assertStrictContinues } from "../fixtures/strict_continued.ts";
 import { hang, live } from "../jobs.ts";
 import { assertStandstillContinues } from "../fixtures/standstill.ts";
@@ -63,11 +63,14 @@ Deno.test("a fork in a stored fixture joins the children of its original, and wa
     await assertForksContinue(store);
   }));
 
-Deno.test("a job in a stored fixture begins no step after its deadline", () =>
-  inFolder(async (folder) => {
-    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
-    await assertDeadlineHolds(store);
-  }));
+Deno.test("a job in a stored fixture repeats an interrupted step after its deadline only if it is lenient", async () => {
+  for (const [rules, attempts] of [["strict", 0], ["lenient", 1]] as const) {
+    await inFolder(async (folder) => {
+      await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+      assertEquals(await attemptsAfterDeadline(store, rules), attempts, rules);
+    });
+  }
+});
 
 Deno.test("failed jobs in a stored fixture keep the names of their failed steps", () =>
   inFolder(async (folder) => {

@@ -2,6 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { Rejection } from "../../../../../mod.ts";
+import { AuditedStore } from "../../../../support/audited.ts";
 import { test } from "../../../../support/pure.ts";
 import { type Code, Counters, live } from "../jobs.ts";
 
@@ -13,7 +14,7 @@ function outcomeOf(code: Code): Promise<{ kind: string; told: number }> {
     await job.start(1);
     await clock.advance(60_000);
     return { kind: (await job.status()).kind, told: await entities.at(Counters, "c").send({ type: "read" }) };
-  });
+  }, { store: new AuditedStore({ forgets: false }) });
 }
 
 test("a cancellation right after the last awaited tell() either prevents the tell, or keeps the result", async () => {
@@ -46,9 +47,13 @@ test("an awaited tell() arrives once, also if a bug, a Rejection or again() foll
   assertEquals(await outcomeOf(after(again)), { kind: "done", told: 4 });
 });
 
-test("each tell() of a race arrives once", async () => {
-  const code: Code = (_, { race, tell }) => race([() => tell(Counters, "c", ADD), () => tell(Counters, "c", ADD)]);
-  assertEquals(await outcomeOf(code), { kind: "done", told: 2 });
+test("each tell() of a race arrives once, without a replay", async () => {
+  let executions = 0;
+  const code: Code = (_, { race, step, tell }) => {
+    executions++;
+    return race([() => tell(Counters, "c", ADD), () => tell(Counters, "c", ADD), () => step("lose", () => {})]);
+  };
+  assertEquals({ ...await outcomeOf(code), executions }, { kind: "done", told: 2, executions: 1 });
 });
 
 test("an endless loop of awaited tells is committed in parts, and can be cancelled", async () => {

@@ -24,6 +24,20 @@ Deno.test("A resumed step waits for shard ownership to be confirmed if the lease
   await cleared;
 });
 
+Deno.test("A resumed step releases its permit and waits if its run was cancelled while its restart was stored", async () => {
+  let blocked: Promise<void> | undefined;
+  let released = 0;
+  const hostedWorkflow = { permits: { request() {}, release: () => released++ }, backlog: {} };
+  const environment = { shard: { unconfirmed() {} }, attempts: { heldBack() {} }, hostedWorkflow };
+  const host = { attempts: 1, blocked: () => blocked, admit() {}, waits() {}, environment };
+  const task = { tries: {}, storeRecord: () => void (blocked = new Promise(() => {})) };
+  let isCleared = false;
+  const waits = new AttemptWaits(host as unknown as TaskHost, task as unknown as Task);
+  waits.acquireAfterRestart().then(() => isCleared = true);
+  await new ManualClock().settle();
+  assertEquals({ isCleared, released }, { isCleared: false, released: 1 });
+});
+
 Deno.test("A step that is parked while it waits asks for no permit afterwards", async () => {
   const clock = new ManualClock();
   let requests = 0;

@@ -51,6 +51,25 @@ test("a step in a shield keeps all its retries after a cancellation", async () =
   assertEquals(attempts, 15);
 });
 
+test("a failing step without an undo is not retried after a cancellation of held code", async () => {
+  let attempts = 0;
+  const code: Code = async (_, { step, receive }) => {
+    const sent = step("send", () => Promise.reject(new Error(`${++attempts}`)));
+    await Promise.race([sent, receive("note")]);
+    throw new TypeError("A bug");
+  };
+  await live(code, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(1);
+    await job.send({ type: "note", text: "" });
+    await clock.advance(MINUTE);
+    assertEquals((await job.status()).kind, "held");
+    await job.cancel();
+    await clock.advance(HOUR);
+    assertEquals({ kind: (await job.status()).kind, attempts }, { kind: "undone", attempts: 1 });
+  });
+});
+
 /** Runs three steps that hang until the process dies. Returns those that the next process begins. */
 async function repeatedAfter(stop: "cancel" | "timeout"): Promise<string[]> {
   const world = { ...newWorld(), options: { timeout: HOUR } };
