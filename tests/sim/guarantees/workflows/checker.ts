@@ -35,7 +35,7 @@ export const workflows: Checker<Setup, Step> = {
   calls: ["WorkflowRef.send", "WorkflowRef.ask"],
   seeds: {
     gate: [5001, 5008, 5021, 5028, 5030, 5032, 5036, 5045, 5062, 5094, 5098, 5106, 5107, 5156],
-    faultless: [82, 83, 99],
+    faultless: [81, 82, 83, 99],
     slow: 200,
   },
   draw,
