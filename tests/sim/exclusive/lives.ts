@@ -96,7 +96,9 @@ export class Lives {
     if (source.heir !== undefined) report("which already had an heir");
     if (source.cause === "quit" || source.cause === "failed") report(`which had ${source.cause}`);
     // A node that returns from a split keeps its old states, unless a store tells it that they are stale.
-    const mayBeStale = this.#scene.isSplit(heir.key) && (!hasStore || previous.host.wasAway);
+    // The store cannot tell a node that has released its claims, and only drains.
+    const isUninformed = !hasStore || (heir.host.wasAway && heir.host.stage === "closing");
+    const mayBeStale = this.#scene.isSplit(heir.key) && (isUninformed || previous.host.wasAway);
     if (source !== previous && !mayBeStale) report(`although ${nameOf(previous)} was later`);
     source.heir = heir;
   }
