@@ -223,7 +223,8 @@ class RelayCluster extends Simulation {
     const code = `function relay(system, node) {\n${await blockOf(PAGE, "class Relay")}\nreturn broadcast; }`;
     const relay = await test.run(code, "relay", { ...recipe, ClusterClient, protocol });
     return await this.start(name, async (process) => {
-      const node = new ClusterNode(name, process.addr, { ...process, transport: this.#counted(process.transport) });
+      const transport = this.#counted(process.transport);
+      const node = new ClusterNode(name, process.addr, { ...process, transport, insecure: true });
       const broadcast = relay(new ActorSystem(process), node);
       await node.join(["a:7000"]);
       return { ...recipe, node, broadcast };
