@@ -29,6 +29,8 @@ export class KeyMailbox extends Mailbox {
   declare failedStarts?: number;
   /** Whether the key has given up these messages, so that they must not be resent either. Only declared too. */
   declare hasEnded?: boolean;
+  /** Whether the owner must not take messages. Only declared too. */
+  declare isSuspended?: boolean;
   #ownEntries: Queue<Queued> | undefined;
   /** How many own entries of earlier owners are still in the stream. They precede those of the owner. */
   #staleCount = 0;
@@ -41,6 +43,18 @@ export class KeyMailbox extends Mailbox {
   /** Whether a next actor would get any message. */
   get hasKeyMessages(): boolean {
     return this.queued > this.#staleCount + (this.#ownEntries?.length ?? 0) || this.waitingMessages > 0;
+  }
+
+  /** A suspension does not hold up an actor that is stopping, as in a shutdown of its system. */
+  override get hasNext(): boolean {
+    return super.hasNext && (this.isSuspended !== true || this.owner.isStopping);
+  }
+
+  /** Ends a suspension, and wakes the owner as a read of the stream does. */
+  resume(): void {
+    this.isSuspended = false;
+    this.consumer.reading();
+    this.consumer.received();
   }
 
   override accept(entry: Queued, size: number = weightOf(entry)): void {

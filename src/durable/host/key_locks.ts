@@ -27,6 +27,12 @@ export class KeyLocks {
     return [...this.#holders.keys()];
   }
 
+  /** The actors of this shard that have a key or wait for one. */
+  cells(): Cell[] {
+    const holders = [...this.#holders.values(), ...this.#queues.values().flatMap((queue) => queue)];
+    return holders.filter((holder): holder is Cell => !("node" in holder));
+  }
+
   holderOf(entityId: string): KeyHolder | undefined {
     return this.#holders.get(entityId);
   }

@@ -12,7 +12,7 @@
  */
 
 import { waitAtMost } from "../../../base/waiting/delay.ts";
-import { CarriedStates } from "../../host/carried_states.ts";
+import { CarriedStates, logLostState } from "../../host/carried_states.ts";
 import { ExclusiveActors } from "../../host/exclusive_actors.ts";
 import type { InMemoryKind } from "../../host/in_memory_kind.ts";
 import { logWhileStuck } from "../../host/stuck_waits.ts";
@@ -22,6 +22,8 @@ import type { ExclusiveOptions } from "./exclusive_options.ts";
 import type { PeriodRef, Successor } from "../protocol/period_requests.ts";
 import { ClosedPeriod } from "./closed_period.ts";
 import type { PeriodPeers } from "./period_peers.ts";
+import type { SuspendedShards } from "./suspended_shards.ts";
+import type { ShardLease } from "../in_memory/in_memory_shard.ts";
 
 /**
  * How long a drain lasts before the default stop timeout starts. A handler may be waiting for mailbox capacity at a key
@@ -38,6 +40,7 @@ const DECLINED_OFFERS_MAX = 6;
 export interface OwnershipPeriodOptions extends ExclusiveOptions {
   readonly hosting: InMemoryKind;
   readonly members: PeriodPeers;
+  readonly suspended: SuspendedShards;
   readonly index: number;
   /** With a store, the epoch of the period's claim. */
   readonly epoch: number | undefined;
@@ -99,6 +102,11 @@ export class OwnershipPeriod {
     );
   }
 
+  /** See `suspended_shards.ts`. */
+  suspend(lease: ShardLease): Promise<void> {
+    return this.#options.suspended.add(this, lease);
+  }
+
   /** Drains the actors, and resolves when the period has no actors or states left. */
   async end(): Promise<void> {
     const { context, stored, hosting, epoch, onEnded } = this.#options;
@@ -106,7 +114,10 @@ export class OwnershipPeriod {
     this.#closedPeriod = closed;
     // Skip the grace period if the lease is expiring, because other nodes may then start the next actors.
     const skipsGrace = hosting.hasStopTimeout || stored?.heartbeat.isLeaseExpiring;
-    await this.actors.close(context, skipsGrace ? 0 : Math.min(DRAIN_GRACE_MS, context.deadline.leftMs ?? Infinity));
+    const graceMs = skipsGrace ? 0 : Math.min(DRAIN_GRACE_MS, context.deadline.leftMs ?? Infinity);
+    const stopped = this.actors.close(context, graceMs);
+    this.actors.resume();
+    await stopped;
     await closed.drained;
     // A successor reports lost states if this period ends before the last acknowledgement. So even a period without
     // states waits for that acknowledgement.
@@ -140,6 +151,20 @@ export class OwnershipPeriod {
   abandon(why: string): void {
     this.#states?.close(why, this.actors.locks.ids());
     this.actors.abandon();
+  }
+
+  /** Ends the actors without their `stopped` hooks, because their keys may have run elsewhere, and logs `why`. */
+  discard(why: string): void {
+    this.logUncarriedStates(why);
+    this.actors.discard();
+    this.abandon(why);
+  }
+
+  /** Logs `why` the running actors lose their states, if the kind has no `handover`. */
+  logUncarriedStates(why: string): void {
+    const { context, hosting } = this.#options;
+    if (this.#states !== undefined) return;
+    for (const entityId of this.actors.locks.ids()) logLostState(context, hosting, { entityId, why });
   }
 
   async #fetchKeysOf({ node, id }: PeriodRef): Promise<EarlierKeys> {

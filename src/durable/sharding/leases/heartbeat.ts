@@ -158,6 +158,12 @@ export class Heartbeat {
     return () => this.#leaseLapseCount === lapses && !this.isLeaseExpired;
   }
 
+  /** Like `watchLease`, but the function also returns false while the lease is expiring. */
+  watchFreshLease(): () => boolean {
+    const lapses = this.#leaseLapseCount;
+    return () => this.#leaseLapseCount === lapses && !this.isLeaseExpiring;
+  }
+
   /** Whether a claim predates a restart or failover of the database, and is therefore invalid. */
   isOutdated({ timeline }: Claim): boolean {
     return this.#pastTimelines.has(timeline);

@@ -6,7 +6,6 @@
 import { ShardLostError, STORE_RESTARTED } from "../../actor/gate.ts";
 import type { Claim } from "../../store/store.ts";
 import { HANDLER_ABORT_DELAY_MS } from "../limits.ts";
-import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { BalancerOptions } from "./balancer_options.ts";
 import { claimHolder, runningShard } from "./local_shards.ts";
 
@@ -20,16 +19,9 @@ export class ShardFence {
     this.#options = options;
   }
 
-  /** Stops in-memory actors before the lease expires, because other nodes may start them from then on. */
-  stopInMemory(): void {
-    const { isLeaseExpiring } = this.#options.stored!.heartbeat;
-    for (const { own } of this.#options.kinds.values()) {
-      own.dropClosed();
-      for (const index of isLeaseExpiring ? own.open : []) {
-        const shard = own.get(index);
-        if (shard instanceof InMemoryShard) own.lost(index, shard);
-      }
-    }
+  /** Suspends in-memory actors before the lease expires, because other nodes may start them from then on. */
+  suspendInMemory(): void {
+    for (const { own } of this.#options.kinds.values()) own.suspendDoubtful();
   }
 
   /**

@@ -13,6 +13,9 @@
  * Only an open shard accepts messages. While a shard is `taking` or `leaving`, this node's messages wait in its
  * `ShardBuffer` until `settled` is called, and other nodes' requests wait for the promise of `take()`.
  *
+ * An in-memory shard whose lease is in doubt is `suspended`, and then becomes open again or is lost. Its messages wait
+ * in the same way.
+ *
  * A shard's actors can outlive its state. Durable ones then forward their remaining messages to the next owner. New
  * messages wait behind those, for `forwarding()` on this node and for `expectedForwarding()` on the next owner.
  * @module
@@ -43,6 +46,8 @@ export interface LocalShard {
   readonly isBusy: boolean;
   /** Set if the shard started dormant. Resolves when the store has shown whether it has work, and never rejects. */
   readonly checked?: Promise<void> | undefined;
+  /** Keeps a shard whose lease is in doubt. Resolves when it is open again, or has to close. */
+  suspend?(): Promise<void> | undefined;
   /** Opens the shard if it is dormant. */
   wake?(): void;
   /** Lets a shard that can be dormant wake for a timer, or become dormant. Call it with each heartbeat. */
@@ -61,11 +66,13 @@ export function isOwnedElsewhere(claimResult: LocalShard | OwnedElsewhere): clai
   return claimResult.isOpen === undefined;
 }
 
+type Transition = "taking" | "leaving" | "suspended";
+
 type OwnShardState =
   | { readonly kind: "open"; readonly shard: LocalShard }
   | {
-    readonly kind: "taking" | "leaving";
-    readonly shard?: LocalShard;
+    readonly kind: Transition;
+    readonly shard: LocalShard | undefined;
     readonly done: Promise<LocalShard | OwnedElsewhere>;
   };
 
@@ -149,10 +156,10 @@ export class OwnShards {
    * promise, so that their messages continue in the order of arrival.
    */
   take(index: number, options?: TakeOptions): Promise<LocalShard | OwnedElsewhere> {
-    this.#dropIfClosed(index);
+    this.#checkOpen(index);
     const state = this.#states.get(index);
     if (state !== undefined) return state.kind === "open" ? Promise.resolve(state.shard) : state.done;
-    return this.#trackTransition(index, this.#options.claim(index, options));
+    return this.#trackTransition(index, "taking", this.#options.claim(index, options));
   }
 
   /** Takes a shard for which no message waits. Resolves when it is running, has no work, or has another owner. */
@@ -175,7 +182,7 @@ export class OwnShards {
       if (shard.forwardingDone !== undefined) this.#trackClosingShard(index, shard, shard.forwardingDone);
       return { owner: currentOwner() };
     });
-    await this.#trackTransition(index, released, shard);
+    await this.#trackTransition(index, "leaving", released, shard);
   }
 
   /** Drops a shard that has another owner or cannot be written, also during its move. Its actors then end. */
@@ -219,9 +226,9 @@ export class OwnShards {
     return this.#forwarding.has(index) || this.#expectedForwarding.has(index);
   }
 
-  /** Drops the in-memory shards whose lease has lapsed. */
-  dropClosed(): void {
-    for (const index of this.#states.keys()) this.#dropIfClosed(index);
+  /** Suspends the in-memory shards whose lease is in doubt, and drops the shards that have closed. */
+  suspendDoubtful(): void {
+    for (const index of this.#states.keys()) this.#checkOpen(index);
   }
 
   /** Resolves when the actors of all lost or released shards have stopped. */
@@ -229,9 +236,13 @@ export class OwnShards {
     await Promise.all(this.#closingShards.keys());
   }
 
-  #dropIfClosed(index: number): void {
+  #checkOpen(index: number): void {
     const state = this.#states.get(index);
-    if (state?.kind === "open" && !state.shard.isOpen) this.lost(index, state.shard);
+    if (state?.kind !== "open" || state.shard.isOpen) return;
+    const { shard } = state;
+    const decided = shard.suspend?.();
+    if (decided === undefined) this.lost(index, shard);
+    else this.#trackTransition(index, "suspended", decided.then(() => shard), shard);
   }
 
   #trackClosingShard(index: number, shard: LocalShard, ended: Promise<unknown>): void {
@@ -246,11 +257,12 @@ export class OwnShards {
     this.#forwarding.set(index, all);
   }
 
-  /** Tracks a shard while it is being claimed or, if `leaving` is given, moved. */
+  /** Tracks a shard while it is being claimed or moved, or is suspended. */
   #trackTransition(
     index: number,
+    kind: Transition,
     change: Promise<LocalShard | OwnedElsewhere>,
-    leaving?: LocalShard,
+    shard?: LocalShard,
   ): Promise<LocalShard | OwnedElsewhere> {
     const settle = (result: LocalShard | OwnedElsewhere): LocalShard | OwnedElsewhere => {
       // Ignore the result if the state has been replaced: the shard was lost during its move, and may have been claimed
@@ -267,9 +279,7 @@ export class OwnShards {
       settle({ owner: undefined });
       throw error;
     });
-    const state: OwnShardState = leaving === undefined
-      ? { kind: "taking", done }
-      : { kind: "leaving", shard: leaving, done };
+    const state: OwnShardState = { kind, shard, done };
     this.#states.set(index, state);
     return done;
   }

@@ -78,6 +78,8 @@ export interface OwnedShards {
    */
   readonly claimed: readonly number[];
   readonly closed: readonly PeriodRef[];
+  /** The claims in a store under which the node has not opened the shard yet, because it waits for other nodes. */
+  readonly opening: readonly { readonly index: number; readonly epoch: number }[];
   /** The node's latest claims in the store that it has released without opening their shards. */
   readonly unused: readonly { readonly index: number; readonly epoch: number }[];
   /** Whether the node still offers the kind. A host that is closing still responds, but offers nothing. */

@@ -110,6 +110,6 @@ test("waiting asks fail within their timeout while each start fails slowly in a 
   for (const n of TWENTY) ask(entities.at(Jobs, "one")).run({ n }, { timeout: 70 }).catch(() => failed++);
   await system.clock.advance(75);
   const failedInTime = failed;
-  await Promise.all([entities.close(), system.clock.advance(20)]);
+  await Promise.all([entities.close(), system.clock.advance(200)]);
   assertEquals(failedInTime, TWENTY.length);
 });

@@ -141,14 +141,14 @@ Deno.test("the last replica keeps its durable actors open too, and starts no sin
   assertEquals([log, pollers], [["started", "saved"], 1]);
 });
 
-Deno.test("close() refuses an in-memory handler that asks in a loop early enough for its stopped hook", async () => {
+Deno.test("close() aborts an in-memory handler that asks in a loop, and its stopped hook saves", async () => {
   await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
   const entities = await Entities.open(system, { store: new AuditedStore() });
   const log: string[] = [];
   hostSaver(entities, log);
   await entities.at(Workers, "ada").doSend({ type: "work", ms: 100 });
   await Promise.all([entities.close(), system.clock.advance(10_000)]);
-  assertEquals(log, ["started", "refused"]);
+  assertEquals(log, ["started", "saved"]);
 });
 
 interface Ring extends Message<void> {
@@ -156,7 +156,7 @@ interface Ring extends Message<void> {
   readonly afterMs?: number;
 }
 
-Deno.test("the last replica runs no timer while it waits for saves, also in a shard that opens meanwhile", async () => {
+Deno.test("the last replica runs timers while it waits for saves, also in a shard that opens meanwhile", async () => {
   await using nodes = new Nodes();
   const log: string[] = [];
   const Alarms = entity<Ring>("alarm");
@@ -174,5 +174,5 @@ Deno.test("the last replica runs no timer while it waits for saves, also in a sh
   const closed = last.close();
   await nodes.run(last.at(Alarms, "late").send({ type: "ring", afterMs: 500 }), 100);
   await nodes.run(closed, 2_100);
-  assertEquals(log, ["started", "saved"]);
+  assertEquals(log, ["started", "rang", "rang", "saved"]);
 });

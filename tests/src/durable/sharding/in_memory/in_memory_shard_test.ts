@@ -65,7 +65,7 @@ Deno.test("an actor listed in `always` runs on one node, and moves as soon as th
   }
 });
 
-Deno.test("an actor listed in `always` stops on a node that loses the store before another node starts it", async () => {
+Deno.test("an actor listed in `always` starts on another node if its own is cut off from everything", async () => {
   await using nodes = new Nodes();
   const log: string[] = [];
   const open = (entities: Entities, id: string) =>
@@ -74,10 +74,11 @@ Deno.test("an actor listed in `always` stops on a node that loses the store befo
   await nodes.clock.advance(20_000);
   const first = log.at(-1)!.slice(1);
   const other = first === "a" ? "b" : "a";
+  const logged = log.length;
   nodes.network.cut("a", "b", true);
   nodes.link(first).isCut = true;
   await nodes.clock.advance(20_000);
-  assertEquals(log.slice(-2), [`-${first}`, `+${other}`]);
+  assertEquals(log.slice(logged), [`+${other}`]);
 });
 
 Deno.test("with a store, a sender keeps calling a key's known owner when another host joins", async () => {

@@ -124,7 +124,7 @@ Deno.test("a node whose lease has run out answers nothing, though its store stil
   assertEquals(await nodes.run(read()), []);
 });
 
-Deno.test("an in-memory actor answers nothing after its node was suspended for longer than the lease", async () => {
+Deno.test("an in-memory actor answers after a long pause only once the store confirms its shard", async () => {
   const clock = new ManualClock(1_000);
   await using nodes = new Nodes(new AuditedStore({ shards: 1 }), clock);
   const Rooms = entity<Message<number> & { type: "visit" }>("room");
@@ -140,5 +140,11 @@ Deno.test("an in-memory actor answers nothing after its node was suspended for l
   // The time has passed, and no timer has noticed it yet.
   const now = clock.now.bind(clock);
   clock.now = () => now() + LEASE_MS;
-  assert(await nodes.run(visit()) === 1, "another node may have had the actor meanwhile, so it starts anew");
+  nodes.link("a").isCut = true;
+  let visits: number | undefined;
+  const visited = visit().then((count) => visits = count);
+  await clock.advance(1_500);
+  assert(visits === undefined, "another node may have had the actor meanwhile");
+  nodes.link("a").isCut = false;
+  assert(await nodes.run(visited) === 2, "no other node has had it");
 });
