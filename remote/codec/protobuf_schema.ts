@@ -9,8 +9,16 @@ export type Fields = Record<string, unknown>;
 /** A method that reads the values of a message. */
 type MessageReader = (message: unknown, ...rest: unknown[]) => unknown;
 
+/** A part of a schema, such as a package or a message type. */
+export interface ReflectedNamespace {
+  /** The parts inside it. An enum has none. */
+  readonly nestedArray?: readonly ReflectedNamespace[];
+}
+
 /** A message type. */
-export interface ReflectedType {
+export interface ReflectedType extends ReflectedNamespace {
+  /** The whole schema. */
+  readonly root: ReflectedNamespace;
   readonly name: string;
   readonly fullName: string;
   readonly fieldsArray: readonly ReflectedField[];
