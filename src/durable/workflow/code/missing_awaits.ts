@@ -2,6 +2,7 @@
  * Finds the work that a return or `again()` loses, because the code has not awaited it. Such a loss holds the workflow.
  *
  * - The hold comes before the return's cancellations are stored, so that corrected code still fits the history.
+ * - A cancelled sleep loses work only if some would have followed it. A copy in which that sleep ends shows that.
  * - Callers get no result while a step that was left running may still cause a hold.
  *
  * Only the runtime knows whether a promise has a handler, and it says so only once the promise is rejected. Where that
@@ -35,8 +36,11 @@ export interface MissingAwaitsHost {
   isCleaningUp(): boolean;
   /** Lets the code run until it waits again. */
   activate(act: () => void): Promise<void>;
-  /** Replays the code up to the same point. Returns nothing if the code does not repeat itself. */
-  copy(): Promise<MissingAwaits | undefined>;
+  /**
+   * Replays the code up to the same point, but ends the `skippedSleeps` instead of cancelling them. Returns nothing if
+   * the code does not repeat itself.
+   */
+  copy(skippedSleeps?: readonly string[]): Promise<MissingAwaits | undefined>;
 }
 
 /** Decides whether one execution of a workflow's code has lost work by returning, or still may. Created lazily. */
@@ -44,7 +48,12 @@ export class MissingAwaits {
   readonly #host: MissingAwaitsHost;
   /** The steps that the return has left running, in order. Those that have ended are removed from the end. */
   readonly #leftRunning: PendingCommand[] = [];
+  /** The names of the sleeps that the return has cancelled, by their errors. */
+  readonly #sleepByError: Map<unknown, string> = new Map();
+  /** The cancelled sleeps that no work would have followed, such as a timeout that only sets a flag. */
+  readonly #idleSleeps: Set<string> = new Set();
   #droppedStep: string | undefined;
+  #droppedCount = 0;
   #hasRehearsedInterruptions = false;
   /** Whether interrupted work will clean up before it throws, so that the rehearsal could not see its error. */
   #willCleanUp = false;
@@ -54,19 +63,22 @@ export class MissingAwaits {
     this.#host = host;
   }
 
-  /** Records a step that the return has left running. */
-  noteLeftRunning(step: PendingCommand): void {
-    this.#leftRunning.push(step);
+  /** Records a command that the return has cancelled, or has left running. */
+  notePending(command: PendingCommand): void {
+    if (command.error === undefined) this.#leftRunning.push(command);
+    else if (command.kind === "sleep") this.#sleepByError.set(command.error, command.name);
   }
 
   /** Records a step that was asked for after the workflow function had ended, and does not run. */
   noteDropped(name: string): void {
     this.#droppedStep ??= name;
+    this.#droppedCount++;
   }
 
   /** Returns the reason to hold the workflow, if its return has dropped work or is cancelling some. */
   async findLoss(): Promise<string | undefined> {
-    const reason = await this.#findLossSoFar();
+    if (this.#sleepByError.size > 0) await this.#findIdleSleeps();
+    const reason = await this.#findLossSoFar(this.#idleSleeps);
     if (reason !== undefined || this.#hasRehearsedInterruptions || !this.#host.unawaited.hasInterrupted) return reason;
     this.#hasRehearsedInterruptions = true;
     // A child, a `race` or a `map` throws only once it is undone, which no correction could take back.
@@ -74,7 +86,7 @@ export class MissingAwaits {
     if (copy === undefined) return undefined;
     await copy.#endInterrupted();
     this.#willCleanUp = copy.#host.isCleaningUp();
-    return await copy.#findLossSoFar();
+    return await copy.#findLossSoFar(this.#idleSleeps);
   }
 
   /** Whether work that the return has left or interrupted may yet fail unhandled, or lead to a dropped step. */
@@ -108,7 +120,22 @@ export class MissingAwaits {
     return (await activations.unhandled()).length > 0 ? name : undefined;
   }
 
-  async #findLossSoFar(): Promise<string | undefined> {
+  /** Rehearses the end of the cancelled sleeps whose errors nothing has caught. */
+  async #findIdleSleeps(): Promise<void> {
+    const sleeps = (await this.#host.activations.unhandled())
+      .flatMap((error) => this.#sleepByError.get(error) ?? [])
+      .filter((name) => !this.#idleSleeps.has(name));
+    const copy = sleeps.length > 0 ? await this.#host.copy(sleeps) : undefined;
+    if (copy === undefined || copy.#workCount > this.#workCount) return;
+    if (await copy.#findLossSoFar(this.#idleSleeps) === undefined) sleeps.forEach((name) => this.#idleSleeps.add(name));
+  }
+
+  /** How many steps the code has asked for, plus the waits of its shields. */
+  get #workCount(): number {
+    return this.#host.steps.size + this.#droppedCount + this.#host.pending.waits.size;
+  }
+
+  async #findLossSoFar(idleSleeps: ReadonlySet<unknown>): Promise<string | undefined> {
     const { activations, unawaited } = this.#host;
     if (this.#droppedStep !== undefined && this.#host.possibleLosers() !== Infinity) {
       return `its code has ended without awaiting the part that asks for "${this.#droppedStep}": ` +
@@ -117,7 +144,7 @@ export class MissingAwaits {
     if (!unawaited.hasInterrupted) return undefined;
     for (const error of await activations.unhandled()) {
       const work = unawaited.workCutShortBy(error);
-      if (work === undefined) continue;
+      if (work === undefined || idleSleeps.has(this.#sleepByError.get(error))) continue;
       return `its code has ended without awaiting "${work}": await it, or put it into shield(). ` +
         "If it need not finish, catch its CancelledError";
     }
