@@ -4,7 +4,7 @@
  *
  * The id of each such record contains the step's idempotency key. After the last attempt, the workflow stores a marker
  * with that key in the `answered` table. The marker expires after a day, when late duplicates have arrived, and
- * housekeeping then deletes the records too. An earlier release deletes only the marker, which is safe.
+ * housekeeping then deletes the records too.
  * @module
  */
 

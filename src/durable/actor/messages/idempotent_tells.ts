@@ -11,9 +11,8 @@ import { contentHash } from "./turn_result.ts";
 import type { TellKey } from "./delivery.ts";
 
 /**
- * The version that marks a stored tell as having an idempotency key. No kind has this many migrations, so an older
- * release holds the tell instead of ignoring the key. If the message has type tags, the store adds a larger offset to
- * the version; see `store/tagged_rows.ts`.
+ * The version that marks a stored tell as having an idempotency key. No kind has this many migrations. If the message
+ * has type tags, the store adds a larger offset to the version; see `store/tagged_rows.ts`.
  */
 export const IDEMPOTENT_TELL_VERSION = 900_000_000;
 

@@ -27,8 +27,8 @@ export function watchSingletonLists(
   if (always.length > 0) peers.offer(pseudoKind, digest);
   const check = (): void => {
     const digests = peers.hosts(pseudoKind);
-    // A host without a digest does not count as different, because it may run an older release. If it has no digest
-    // because its list is empty, that host sees this node's digest, and logs the warning itself.
+    // A host without a digest does not count as different, because its list is empty: it sees this node's digest, and
+    // logs the warning itself.
     const differs = (node: string) => (digests.get(node) ?? digest) !== digest;
     const differingNode = kind.stableMs < STABLE_HOSTS_MS ? undefined : kind.assignedNodes.find(differs);
     if (differingNode === undefined) {

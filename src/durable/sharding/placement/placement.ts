@@ -26,8 +26,8 @@ export function assignByVersion(
 ): readonly string[] {
   const newest = Math.max(...hosts.values());
   const assignmentsByVersion = new Map<number, readonly string[]>();
-  // Start from the assignment that ignores versions, which is the one that older nodes compute. Keep it wherever the
-  // host is new enough, so that old and new nodes agree on as many shards as possible.
+  // Start from the assignment that ignores versions. Keep it wherever the host is new enough, so that a deployment
+  // moves as few shards as possible.
   return assignShards(kind, versions.length, [...hosts.keys()]).map((assigned, index) => {
     const needed = Math.min(versions[index]!, newest);
     if (hosts.get(assigned)! >= needed) return assigned;

@@ -1,8 +1,7 @@
 /**
  * Stores the time and the random values that the code of a workflow has read between its steps.
  *
- * The values are stored on the history entries, so a fork copies them and `again` drops them. Both also happen on a
- * node of an earlier release, although such a node ignores the values.
+ * The values are stored on the history entries, so a fork copies them and `again` drops them.
  * @module
  */
 

@@ -1,6 +1,5 @@
 /**
- * What an unfinished entry of a history is waiting for. Only the observer requests these details, and a node of an
- * earlier release ignores that request.
+ * What an unfinished entry of a history is waiting for. Only the observer requests these details.
  * @module
  */
 

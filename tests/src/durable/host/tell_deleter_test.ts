@@ -147,7 +147,7 @@ test("the timers of a kind that is now hosted in memory stay in the store, and a
   assertEquals([...entities.troubles()], []);
 });
 
-const ORIGIN = { kind: "tell", id: { shard: "order/0", position: 7, n: 0 }, at: 1_000 } as const;
+const ORIGIN = { kind: "tell", id: { shard: "order/0", position: 7, n: 0 }, at: 1_000, version: 0 } as const;
 
 test("a new tell that has the id of a remembered one, as after a failover, is not taken for it", () => {
   const undeleted = new UndeletedTells();

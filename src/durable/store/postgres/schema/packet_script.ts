@@ -1,6 +1,6 @@
 /**
  * The table and function through which replicas without a listening port exchange packets. The data is transient, so
- * the table is not part of any storage format, and earlier releases can open a store that has it.
+ * the table is not part of any storage format.
  * @module
  */
 

@@ -252,7 +252,7 @@ longTest("a queue with a backlog of 16,000 starts on a distant store finishes th
 });
 
 function tellOf(n: number, fields: Partial<TellOrigin> = {}): TellOrigin {
-  return { kind: "tell", id: { shard: "sender/0", position: 1, n }, at: 0, deliveredAt: 0, ...fields };
+  return { kind: "tell", id: { shard: "sender/0", position: 1, n }, at: 0, version: 0, deliveredAt: 0, ...fields };
 }
 
 test("a late duplicate that the store has rejected does not run its handler a further time", async () => {
