@@ -1,7 +1,7 @@
 // The manual's remedies for stored tells that meet a close or a slow in-memory actor, in virtual time. Each test also
 // runs the program without its remedy, to show that the limit still exists.
 
-import { assertEquals, assertGreater } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { ActorSystem, ask, type Clock, type ContextOf, MethodActor, tell } from "../../../mod.ts";
 import {
@@ -73,9 +73,9 @@ async function payThroughClose(starter: typeof processStarter, how: "tell" | "ct
 }
 
 for (const [place, starter] of Object.entries({ "only process": processStarter, "last replica": replicaStarter })) {
-  test(`a handler that runs while the ${place} closes reaches an in-memory actor with ctx.tell`, async () => {
+  test(`a handler that runs while the ${place} closes reaches an in-memory actor`, async () => {
     using _log = recordLog();
-    assertEquals(await payThroughClose(starter, "tell"), { charged: 2, announced: 1 });
+    assertEquals(await payThroughClose(starter, "tell"), { charged: 2, announced: 2 });
     assertEquals(await payThroughClose(starter, "ctx.tell"), { charged: 2, announced: 2 });
   });
 }
@@ -99,7 +99,7 @@ class Wallet extends DurableMethodActor<object> {
 }
 const Wallets = entity<Wallet>("wallet");
 
-test("no timer overtakes a timely payment in a close if the callers stop first", async () => {
+test("no timer overtakes a timely payment in a close", async () => {
   const statusOf = async ({ stopsCallers }: { stopsCallers: boolean }) => {
     const sim = new Simulation();
     const open = processStarter(sim);
@@ -118,7 +118,7 @@ test("no timer overtakes a timely payment in a close if the callers stop first",
     else await sim.run(Promise.all([first.close(), paid, sleep(first.system.clock, 1_500).then(() => seat.status())]));
     return await sim.run(ask((await start("b")).at(Reservations, "seat")).status());
   };
-  assertEquals(await statusOf({ stopsCallers: false }), "expired");
+  assertEquals(await statusOf({ stopsCallers: false }), "paid");
   assertEquals(await statusOf({ stopsCallers: true }), "paid");
 });
 
@@ -175,7 +175,7 @@ longTest("a backlog of slow mails delays no durable tell or timer if each mail i
   assertEquals({ tell: await remindersWith("tell"), job: await remindersWith("job") }, { tell: 0, job: 2 });
 });
 
-test("a replica sends a mail of 40 s only once if it is a job", async () => {
+test("a replica sends a mail of 40 s only once", async () => {
   using _log = recordLog();
   const mailsWith = async (how: "tell" | "job") => {
     const sim = new Simulation();
@@ -184,6 +184,6 @@ test("a replica sends a mail of 40 s only once if it is a job", async () => {
     await sim.advance(130_000);
     return counts.mails;
   };
-  assertGreater(await mailsWith("tell"), 1);
+  assertEquals(await mailsWith("tell"), 1);
   assertEquals(await mailsWith("job"), 1);
 });

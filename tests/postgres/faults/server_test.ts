@@ -1,8 +1,8 @@
 // What durable actors do while their server is killed, read-only, full or away, or has forgotten what it had confirmed.
 
 import { assert, assertEquals, assertGreater, assertRejects, assertStringIncludes } from "@std/assert";
-import { systemClock } from "@cinema/cinema";
-import { type DurableEvent, type Entities, NotStoredError, type StoreError } from "@cinema/cinema/durable";
+import { ask, MethodActor, systemClock } from "@cinema/cinema";
+import { type DurableEvent, type Entities, entity, NotStoredError, type StoreError } from "@cinema/cinema/durable";
 import { add, Kept, live } from "../../src/durable/accounts.ts";
 import { hasOwnDisks } from "../../support/own_disk.ts";
 import { CLIENTS, inStore, postgresJs, type Trial, type TrialOptions } from "../clients.ts";
@@ -170,3 +170,22 @@ Deno.test({
       before: "create tablespace small location 'FOLDER/small'; alter database postgres set default_tablespace = small",
     }),
 });
+
+Deno.test("Actors by key keep their state while the server is down for longer than the lease", () =>
+  onServer(async ({ server, entities }) => {
+    class Counter extends MethodActor {
+      #count = 0;
+      next(): number {
+        return ++this.#count;
+      }
+    }
+    const Counters = entity<Counter>("counter");
+    entities.hostInMemory(Counters, () => new Counter());
+    const next = () => ask(entities.at(Counters, "one")).next({}, { timeout: 30_000 });
+    await next();
+    await server.stop("crash");
+    await new Promise<void>((resolve) => systemClock.schedule(12_000, resolve));
+    const count = next();
+    await server.run();
+    assertEquals(await count, 2);
+  }));

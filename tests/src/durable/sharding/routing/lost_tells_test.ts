@@ -173,6 +173,8 @@ test("an ask by key that its former owner sends back after an abort is not logge
   await chat.sim.advance(100);
   stop.abort();
   await asked;
+  // The move, and with it the time for the hung handler, begins when the sender hosts the room.
+  await chat.sim.advance(2_000);
   assertEquals(await chat.outcome(), { handled: 0, logged: 0, reported: ["owner"] });
 });
 

@@ -106,9 +106,9 @@ Deno.test("an endless loop of tells to the own moving shard is stopped", async (
   assertEquals(results.filter(([, , second]) => second === 0).length, RELEASED_TELLS_MAX);
 });
 
-Deno.test("the last node releases no tell, because no node would take it", async () => {
+Deno.test("the last node takes the tell of a closing key to itself", async () => {
   const { results } = await closeDuring([["x", { ms: 100, next: "x", thenMs: 1 }]], { isLast: true });
-  assertEquals(results, [["x", "closed", 0]]);
+  assertEquals(results, [["x", "sent", 0]]);
 });
 
 const Workers = entity<Work>("worker");
