@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertNotStrictEquals, assertRejects, assertStrictEquals } from "@std/assert";
-import type { ActorRef } from "../../mod.ts";
+import { type ActorRef, pool as poolOf } from "../../mod.ts";
 import { ClusterClient, NoActorError } from "../../cluster/mod.ts";
 import { engineOf } from "../../cluster/node/cluster_node.ts";
 import { Cluster } from "../support/cluster_nodes.ts";
@@ -89,6 +89,21 @@ Deno.test("a new cluster pool for each message uses all actors, also beside a po
   const kept = newPool();
   const mixed = await round(18, (n) => n % 3 === 2 ? newPool() : kept);
   assertEquals(mixed.map(({ length }) => length), [6, 6, 6]);
+});
+
+Deno.test("a new pool of new addresses for each message uses all actors, also if a name is vacant", async () => {
+  await using cluster = new Cluster();
+  const { a, b, round } = await group(cluster);
+  for (const client of [new ClusterClient(a), new ClusterClient(b)]) {
+    for (const vacant of [[], ["nobody"]]) {
+      const notes = await round(6, () =>
+        poolOf([
+          ...vacant.map((name) => client.remoteAddr(name, DeskProtocol)),
+          ...client.remoteAddrs("desks", DeskProtocol),
+        ]));
+      assertEquals(notes.map(({ length }) => length), [2, 2, 2]);
+    }
+  }
 });
 
 Deno.test("three cluster pools that take turns each use all three actors", async () => {

@@ -19,6 +19,13 @@ export interface Loaded {
    * @ignore
    */
   readonly "~load": number;
+  /**
+   * An object that all addresses of the actor share, if each lookup creates a new address. `null` while no actor has
+   * the name.
+   *
+   * @ignore
+   */
+  readonly "~identity"?: object | null;
 }
 
 /** How many messages an actor has not finished, as far as its address knows. */
@@ -27,6 +34,16 @@ export function loadOf(ref: object): number {
   if (cell === undefined) return reportedLoadOf(ref);
   if (isInLongBackoff(cell)) return UNREADY;
   return cell.queued + (cell.mailboxIfAny?.waitingMessages ?? 0) + (cell.isBusy ? 1 : 0) + openAsksOf(cell);
+}
+
+/** An object that stands for an actor, whichever of its addresses is given. `null` if the address has no actor. */
+export function identityOf(ref: Partial<Loaded>): object | null {
+  try {
+    const identity = ref["~identity"];
+    return identity === undefined ? ref : identity;
+  } catch {
+    return ref; // See `reportedLoadOf`.
+  }
 }
 
 function reportedLoadOf(ref: Partial<Loaded>): number {
