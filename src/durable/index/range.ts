@@ -6,8 +6,17 @@
 import { hash } from "../../base/data/rendezvous.ts";
 import { fromBase64Url, toBase64Url } from "../common/base64url.ts";
 import { shown } from "../common/kind.ts";
-import { encodeValues, type IndexValue, NULL_TAG, TYPE_NAMES, typeNameOf, typeTagOf } from "../store/index_keys.ts";
+import {
+  decodeValues,
+  encodeValues,
+  type IndexValue,
+  NULL_TAG,
+  TYPE_NAMES,
+  typeNameOf,
+  typeTagOf,
+} from "../store/index_keys.ts";
 import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../store/row_keys.ts";
+import type { Span } from "../store/rows.ts";
 import type { IndexPart } from "./protocol.ts";
 
 /**
@@ -31,7 +40,7 @@ export interface IndexRange {
    */
   readonly after?: readonly IndexValue[] | string | null | undefined;
   /**
-   * The exclusive upper bound: field values, or a listed actor's `cursor`. A `null` field sorts below any value.
+   * The exclusive upper bound: field values, or a listed actor's `cursor`. As in SQL, `null` is not below a value.
    *
    * @default {no upper bound}
    */
@@ -63,16 +72,21 @@ export const BOUND_NAMES = ["prefix", "after", "before"] as const;
 
 type BoundName = typeof BOUND_NAMES[number];
 
-/** The entries of a range: from `low` up to but excluding `high`. */
+/** The entries of a range. */
 export class Bounds {
-  readonly low: string;
-  readonly high: string;
+  /** The parts of the range in ascending order, each from `low` up to but excluding `high`. There is at least one. */
+  readonly spans: Pick<Span, "low" | "high">[] = [];
   /** The prefix of this query's error messages. */
   readonly action: string;
   readonly #qualifiedIndexName: string;
   readonly #values: Map<BoundName, readonly IndexValue[]> = new Map();
   /** For each bound that is a cursor, the hash of the index that the cursor came from. */
   readonly #cursorIndexHashes: Map<BoundName, string> = new Map();
+  /**
+   * For each value of `before`, the encoded values ahead of it. An entry that continues one of these with `null` would
+   * be compared by that `null`, so it is left out. A cursor carries their number, so that later pages do the same.
+   */
+  #stems: readonly string[] = [];
 
   /**
    * @throws {TypeError | RangeError} If a bound is invalid for every possible index.
@@ -86,8 +100,16 @@ export class Bounds {
     if (boundOutsidePrefix) {
       throw new RangeError(`${this.action}: ${boundOutsidePrefix} must begin with the values of prefix`);
     }
-    this.low = after === undefined ? prefix : after + SUCCESSOR_SUFFIX;
-    this.high = before ?? prefix + AFTER_ALL_KEYS;
+    const start = after ?? prefix;
+    let low = after === undefined ? prefix : after + SUCCESSOR_SUFFIX;
+    for (const stem of this.#stems) {
+      const nulls = stem + NULL_TAG;
+      // The range begins after these entries, or a bound asks for them with a `null` of its own.
+      if (nulls <= start || before!.startsWith(nulls)) continue;
+      if (stem > start) this.spans.push({ low, high: nulls });
+      low = nulls + AFTER_ALL_KEYS;
+    }
+    this.spans.push({ low, high: before ?? prefix + AFTER_ALL_KEYS });
   }
 
   /** Throws unless the bounds fit the index, as the owners of its shards describe it. */
@@ -116,7 +138,8 @@ export class Bounds {
 
   /** The cursor of an entry. */
   cursorOf(entry: string, fields: readonly string[]): string {
-    return withChecksum(`${toBase64Url(entry)}.${this.#indexHashOf(fields)}`);
+    const stemCount = this.#stems.filter((stem) => entry.startsWith(stem)).length;
+    return withChecksum(`${toBase64Url(entry)}.${this.#indexHashOf(fields)}${stemCount > 0 ? `-${stemCount}` : ""}`);
   }
 
   #indexHashOf(fields: readonly string[]): string {
@@ -137,24 +160,31 @@ export class Bounds {
       }
     }
     this.#values.set(name, [...bound]);
+    if (name === "before") this.#stems = stemsOf(bound);
     return encodeValues(bound);
   }
 
   #readCursor(name: BoundName, cursor: string): string {
-    const [text = "", indexHash = ""] = cursor.split(".", 2);
+    const [text = "", origin = ""] = cursor.split(".", 2);
     const entry = fromBase64Url(text);
-    if (!entry?.endsWith(SUCCESSOR_SUFFIX) || withChecksum(`${text}.${indexHash}`) !== cursor) {
+    if (!entry?.endsWith(SUCCESSOR_SUFFIX) || withChecksum(`${text}.${origin}`) !== cursor) {
       throw this.#invalidBoundError(
         `${name} must be an array of values or the cursor of a listed actor, but is ${shown(cursor)}`,
       );
     }
+    const [indexHash = "", stemCount = 0] = origin.split("-");
     this.#cursorIndexHashes.set(name, indexHash);
+    if (name === "before") this.#stems = stemsOf(decodeValues(entry).slice(0, Number(stemCount)));
     return entry;
   }
 
   #invalidBoundError(why: string): TypeError {
     return new TypeError(`${this.action}: ${why}`);
   }
+}
+
+function stemsOf(values: readonly IndexValue[]): string[] {
+  return values.map((_, at) => encodeValues(values.slice(0, at)));
 }
 
 function withChecksum(text: string): string {

@@ -119,9 +119,16 @@ async function compare(entities: Entities, { indexes = {} }: CartOptions, random
       .map((state, at) => [...fields.map((field) => valueAt(state, field.split(".")) as IndexValue), keys[at]!])
       .filter((row) => order(row.slice(0, prefix.length), prefix) === 0)
       .filter((row) => (!after || order(row, after) > 0) && (!before || order(row, before) < 0))
+      .filter((row) => !before || !isBelowByNull(row, before, after))
       .sort((a, b) => reverse ? order(b, a) : order(a, b));
     assertEquals([rows, count], [expected, expected.length], JSON.stringify(range));
   }
+}
+
+/** Whether a row is below `before` only because `null` sorts first, and `after` does not name that `null`. */
+function isBelowByNull(row: IndexValue[], before: IndexValue[], after: IndexValue[] = []): boolean {
+  const length = 1 + before.findIndex((value, at) => order([row[at]!], [value]) !== 0);
+  return row[length - 1] === null && order(row.slice(0, length), after.slice(0, length)) !== 0;
 }
 
 function order([a, ...restA]: readonly IndexValue[], [b, ...restB]: readonly IndexValue[]): number {

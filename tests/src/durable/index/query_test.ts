@@ -8,7 +8,7 @@ import { sharedStoreOf } from "../engines.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { FaultyLink } from "../sharding/faulty_shared_store.ts";
 import { Nodes } from "../sharding/nodes.ts";
-import { type CartOptions, hostCarts, INDEXES, keysIn, set } from "./carts.ts";
+import { type CartOptions, Carts, hostCarts, INDEXES, keysIn, set } from "./carts.ts";
 import { deploy } from "./rules.ts";
 
 const RENAME: Migration = { messages: { nudge: () => ({ type: "read" }) } };
@@ -87,4 +87,22 @@ Deno.test("a cursor of null means the first page, but a prefix of null is refuse
     assertEquals(await keysIn(entities, { prefix: ["ada"], after: null }), ["a", "b"]);
     assertEquals(await keysIn(entities, { before: null, reverse: true }), ["b", "a"]);
     await assertRejects(() => keysIn(entities, { prefix: null as never }), TypeError, "prefix must be an array");
+  }));
+
+Deno.test("a range of values leaves out null on every page, unless a bound names it", () =>
+  deploy(new AuditedStore(), async (entities) => {
+    await set(entities, "nobody", { cents: 1 });
+    await set(entities, "undated", { customer: "ada" });
+    await set(entities, "old", { customer: "ada", at: new Date(1) });
+    const before = ["ada", new Date(2)];
+    assertEquals(await keysIn(entities, { before }), ["old"]);
+    assertEquals(await keysIn(entities, { prefix: ["ada"], before }), ["old"]);
+    assertEquals(await keysIn(entities, { before: ["bob"] }), ["undated", "old"]);
+    assertEquals(await keysIn(entities, { after: ["ada", null], before }), ["undated", "old"]);
+    const pageBelow = async (range: object) => {
+      const [first] = await Array.fromAsync(entities.list(Carts, { index: "byCustomer", reverse: true, ...range }));
+      return await keysIn(entities, { reverse: true, before: first!.cursor });
+    };
+    assertEquals(await pageBelow({ before }), []);
+    assertEquals(await pageBelow({}), ["undated", "nobody"]);
   }));
