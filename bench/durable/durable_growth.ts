@@ -107,7 +107,7 @@ async function row(folder: string, events: number, each: number): Promise<void> 
     appended,
     await measure(events, () => store.export().pipeTo(new WritableStream())),
     await measure(events, () => store.backup(`${folder}/copy.db`)),
-    await measure(events, () => store.compact()),
+    await measure(events, () => store.compact({ onlyDeleted: false })),
   ];
   const cells = [events, actors, ...results.map((us) => us.toFixed(1))].map((cell) => `${cell}`.padStart(7));
   console.log(`| ${cells.join(" | ")} |`);

@@ -40,9 +40,9 @@ Deno.test("A projection blocks compaction until it is retired, and a later proje
       await old.caughtUp();
       await old[Symbol.asyncDispose]();
       await Promise.all(Array.from({ length: 120 }, () => ada.send(add(1))));
-      assertEquals((await store.compact()).heldBackBy, ["old"]);
+      assertEquals((await store.compact({ onlyDeleted: false })).heldBackBy, ["old"]);
       assertEquals([await entities.retireProjection("old"), await entities.projections()], [true, []]);
-      assertEquals((await store.compact()).heldBackBy, []);
+      assertEquals((await store.compact({ onlyDeleted: false })).heldBackBy, []);
       await entities.project("late", Kept, Balance, () => {}).caughtUp();
       await entities.close();
       assertEquals((await events).filter(({ kind }) => kind.startsWith("projection")), [

@@ -116,9 +116,12 @@ Deno.test("Compaction removes the events that a snapshot covers, once every proj
       await project(entities, "slow");
       await Promise.all(Array.from({ length: 119 }, () => ada.send(add(1))));
       const progress: number[] = [];
-      assertEquals((await store.compact({ onProgress: (actors) => progress.push(actors) })).heldBackBy, ["slow"]);
+      assertEquals(
+        (await store.compact({ onlyDeleted: false, onProgress: (actors) => progress.push(actors) })).heldBackBy,
+        ["slow"],
+      );
       assertEquals([progress, (await project(entities, "slow")).length], [[1], 119]);
-      assertEquals((await store.compact()).heldBackBy, []);
+      assertEquals((await store.compact({ onlyDeleted: false })).heldBackBy, []);
       assertLess(await countOf(trial, "event"), 21);
       await ada.send(add(1));
     });
@@ -147,7 +150,7 @@ Deno.test("An imported projection starts over, and the events of a deleted actor
       '{"end":true}',
     ];
     await store.import(new Blob([edited.join("\n")]).stream());
-    assertEquals((await store.compact()).heldBackBy, ["sums"]);
+    assertEquals((await store.compact({ onlyDeleted: false })).heldBackBy, ["sums"]);
     await inLife(store, async (entities) => {
       await entities.at(Kept, "ada").send(add(0));
       assertEquals((await project(entities, "sums")).slice(0, 2), [-1, 1]);

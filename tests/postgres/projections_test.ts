@@ -17,7 +17,7 @@ for (const isAwaited of [true, false]) {
         for (const key of KEYS) await entities.at(Kept, key).send(add(1));
         for (const key of KEYS) await entities.at(Kept, key).send({ type: "close", to: "heir" });
       }, clock);
-      assertEquals((await store.compact()).heldBackBy, ["table"]);
+      assertEquals((await store.compact({ onlyDeleted: false })).heldBackBy, ["table"]);
       await live(store, async (entities) => {
         const keys: string[] = [];
         await using projection = entities.project("table", Kept, Balance, (events) => {

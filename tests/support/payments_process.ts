@@ -60,7 +60,7 @@ async function maintain(): Promise<never> {
     await Deno.remove(copy).catch(isNotThere);
     await store.backup(copy);
     await store.export().pipeTo(new WritableStream());
-    await store.compact();
+    await store.compact({ onlyDeleted: false });
   }
 }
 

@@ -56,7 +56,7 @@ Deno.test("a page is told to start over after a restore, and that history is gon
     });
     await run("backup.db", async ({ store, tell, listen }) => {
       await Promise.all(Array.from({ length: 100 }, (_, n) => tell(`${n + 3}`)));
-      await store.compact();
+      await store.compact({ onlyDeleted: false });
       listen();
       for (const read of [next, follow(50)]) assertEquals(await read(3), ["truncated", "101", "102"]);
       assertEquals(await follow(2)(2), ["101", "102"]);

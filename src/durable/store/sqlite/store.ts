@@ -203,13 +203,14 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * Deletes events that a snapshot covers and that every projection has processed, and shrinks the file, while the
-   * store is in use. States are preserved, but their history is lost. Aborting keeps the work done so far.
+   * Erases from the file what was deleted or replaced before the call, and shrinks the file, while the store is in use.
+   * On request, it also deletes the events that a snapshot covers and that every projection has processed. Aborting
+   * keeps the work done so far.
    *
-   * It also erases from the file what was deleted or replaced before the call. `isErased` is false if a backup, an
-   * export or another program, such as Litestream, was still reading that data: compact again when it has ended.
+   * `isErased` is false if a backup, an export or another program, such as Litestream, was still reading the deleted
+   * data: compact again when it has ended.
    *
-   * @param options Which actors lose their history: all by default, and only deleted ones with `{ onlyDeleted: true }`.
+   * @param options Which existing actors also lose their old events: none by default.
    * @returns The projections that held events back, and whether the deleted data is erased.
    * @throws {TypeError | RangeError} If an option is invalid.
    *
@@ -218,7 +219,7 @@ export class SqliteStore implements Store {
    * import { SqliteStore } from "@cinema/cinema/durable";
    *
    * await using store = await SqliteStore.open("data/app.db");
-   * const { heldBackBy, isErased } = await store.compact({ onlyDeleted: true });
+   * const { heldBackBy, isErased } = await store.compact();
    * if (heldBackBy.length > 0 || !isErased) console.log("Compact again later");
    * ```
    */

@@ -8,7 +8,7 @@ import { hostRooms, numbers, Rooms, say, Tab } from "./rooms.ts";
 
 /** A store that supports compaction: SQLite or PostgreSQL. */
 export interface Database extends Store {
-  compact(): Promise<unknown>;
+  compact(options: { onlyDeleted: boolean }): Promise<unknown>;
 }
 
 const STEPS = numbers(1, 60);
@@ -47,7 +47,7 @@ export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>>
       assertEquals(await new Tab(entities, "a", { after: live.cursors[2_000] }).until("2002"), ["2002"]);
       await say(entities, "a", "2003");
       await live.until("2003");
-      await store.compact();
+      await store.compact({ onlyDeleted: false });
       await say(entities, "a", "2004");
       assertEquals(await live.until("2004"), live.shown);
       const starts = [{ after: live.cursors[5] }, {}, { last: 5 }, { last: 4 }, { after: live.cursors[5], last: 4 }];
@@ -76,7 +76,7 @@ export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>>
     serve(store, async (entities) => {
       await say(entities, "a", "old");
       await entities.at(Rooms, "a").send({ type: "close" });
-      await store.compact();
+      await store.compact({ onlyDeleted: false });
       const tab = new Tab(entities, "a", { last: 0 });
       await say(entities, "a", "new");
       assertEquals(await tab.until("new"), ["new"]);
@@ -89,7 +89,7 @@ export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>>
       await tab.until("2");
       await entities.at(Rooms, "a").send({ type: "close" });
       await tab.until("~deleted");
-      await store.compact();
+      await store.compact({ onlyDeleted: false });
       // A handler that fails has its actor loaded again, now without a trace of its earlier events.
       await assertRejects(() => say(entities, "a", null as never));
       await say(entities, "a", "new 1", "new 2", "new 3", "new 4");
@@ -113,7 +113,7 @@ export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>>
       const text = await writeLongOutput(entities);
       await say(entities, "a", ...numbers(1, 100));
       await say(entities, "a", "101");
-      await store.compact();
+      await store.compact({ onlyDeleted: false });
       const page = new Page(entities, "long");
       assertEquals([await page.ended, page.texts, page.end], [undefined, text, "done"]);
       assertEquals(await new Tab(entities, "a").until("101"), ["truncated", "101"]);

@@ -154,7 +154,7 @@ Deno.test("compaction keeps the events of a projection that has not processed an
       });
       await Promise.all(Array.from({ length: 120 }, () => entities.at(Kept, "ada").send(add(1))));
       await failed.promise;
-      await store.compact();
+      await store.compact({ onlyDeleted: false });
     });
     let count = 0;
     await live(store, (entities) => entities.project("totals", Kept, Balance, (all) => count += all.length).caughtUp());
@@ -228,14 +228,14 @@ Deno.test("compact() names the projections that block it, and a later projection
     const events = await live(store, async (entities) => {
       const events = Array.fromAsync(entities.events);
       await Promise.all(Array.from({ length: 120 }, () => entities.at(Kept, "ada").send(add(1))));
-      assertEquals(await store.compact(), { heldBackBy: ["old"], isErased: true });
+      assertEquals(await store.compact({ onlyDeleted: false }), { heldBackBy: ["old"], isErased: true });
       await entities.project("early", Kept, Balance, () => {}).caughtUp();
       assertEquals(await entities.projections(), [
         { name: "early", isHoldingBack: false },
         { name: "old", isHoldingBack: true },
       ]);
       assertEquals([await entities.retireProjection("old"), await entities.retireProjection("old")], [true, false]);
-      assertEquals(await store.compact(), { heldBackBy: [], isErased: true });
+      assertEquals(await store.compact({ onlyDeleted: false }), { heldBackBy: [], isErased: true });
       for (const _ of ["new", "resumed"]) {
         await using late = entities.project("late", Kept, Balance, () => {});
         await late.caughtUp();
@@ -259,13 +259,13 @@ Deno.test("a projection that is imported into a used store gets a deleted actor'
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await live(store, async (entities) => {
       await Promise.all(Array.from({ length: 120 }, () => entities.at(Kept, "eve").send(add(1))));
-      await store.compact();
+      await store.compact({ onlyDeleted: false });
       await entities.at(Kept, "eve").send(add(1));
     });
     await store.import(source.export());
     // This is how the store marks a projection that starts over.
     assertEquals(await engineOf(store).cursor("report"), -1);
-    assertEquals((await store.compact()).heldBackBy, ["report"]);
+    assertEquals((await store.compact({ onlyDeleted: false })).heldBackBy, ["report"]);
 
     const ofAda: string[] = [];
     const events = await live(store, async (entities) => {
@@ -287,7 +287,7 @@ Deno.test("a stored projection that an import has marked to start over gets ever
   inFolder(async (folder) => {
     runInFile(`${folder}/store.db`, await Deno.readTextFile(new URL("fixtures/imported.sql", import.meta.url)));
     await using store = await SqliteStore.open(`${folder}/store.db`);
-    assertEquals((await store.compact()).heldBackBy, ["report"]);
+    assertEquals((await store.compact({ onlyDeleted: false })).heldBackBy, ["report"]);
     const told: string[] = [];
     await live(store, async (entities) => {
       await using report = entities.project("report", Kept, Balance, (all) => {

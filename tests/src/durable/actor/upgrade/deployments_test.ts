@@ -26,7 +26,7 @@ Deno.test("an actor that is restarted, redeployed, compacted, exported and impor
       const open = async () => stores.use(await SqliteStore.open(`${folder}/${++files}.db`, { durability: "crash" }));
       const storage = {
         store: await open(),
-        compact: (): Promise<unknown> => storage.store.compact(),
+        compact: (): Promise<unknown> => storage.store.compact({ onlyDeleted: false }),
         async transfer(): Promise<void> {
           const next = await open();
           await next.import(storage.store.export());

@@ -103,7 +103,7 @@ Deno.test("compact() erases every trace of deleted actors while others are writt
     }));
 
     let isOver = false;
-    const compacted = store.compact().finally(() => isOver = true);
+    const compacted = store.compact({ onlyDeleted: false }).finally(() => isOver = true);
     while (!isOver) await writer.write(change(2 * below(400)), change(2 * below(400)));
     assert((await compacted).isErased);
     assert((await Deno.stat(path)).size > 4_096_000, "It takes several steps");
@@ -134,9 +134,9 @@ Deno.test("compact() says when an export keeps it from erasing, and does not dis
     await reader.read();
     reader.releaseLock();
     await writer.write(turn("k/c", { isDeleted: true }));
-    assertEquals((await store.compact()).isErased, false);
+    assertEquals((await store.compact({ onlyDeleted: false })).isErased, false);
     assert((await new Blob(await Array.fromAsync(exported)).text()).includes("SECRET"));
-    assertEquals((await store.compact()).isErased, true);
+    assertEquals((await store.compact({ onlyDeleted: false })).isErased, true);
     assertEquals(await hasSecret(path, `${path}-wal`), false);
   }));
 

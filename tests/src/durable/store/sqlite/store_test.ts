@@ -133,7 +133,7 @@ longTest("SqliteStore needs the permission for the folder of its file, and no ot
         console.log(await entities.at(Counters, "visits").send({ type: "add", n: 1 }));
         await store.backup("${folder}/copy" + run);
         await new Response(store.export()).text();
-        await store.compact();
+        await store.compact({ onlyDeleted: false });
       }`;
     assertEquals(await inProcess(folder, text), "1\n2");
     const [read, write] = [`--allow-read=${folder}`, `--allow-write=${folder}`];
@@ -236,7 +236,7 @@ Deno.test("SqliteStore.close() writes what was sent to it, once, and refuses wha
       () => engine.load("k/a"),
       () => writer.write(turn("k/a", { state: state("2") })),
       () => store.backup(`${folder}/copy.db`),
-      () => store.compact(),
+      () => store.compact({ onlyDeleted: false }),
       () => store.import(new Blob([]).stream()),
       () => new Response(store.export()).text(),
     ];

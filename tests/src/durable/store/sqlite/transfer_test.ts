@@ -294,7 +294,7 @@ longTest(
     }),
 );
 
-Deno.test("SqliteStore.compact() keeps states and unprojected events, and reclaims disk space", () =>
+Deno.test("SqliteStore.compact({ onlyDeleted: false }) keeps states and unprojected events, and reclaims disk space", () =>
   inFolder(async (folder) => {
     const path = `${folder}/store.db`;
     let store = await SqliteStore.open(path, { durability: "crash" });
@@ -309,7 +309,7 @@ Deno.test("SqliteStore.compact() keeps states and unprojected events, and reclai
     const untold = (await engine.history("kept", 0)).lastId;
     await engine.moveCursor("sums", untold);
     const done: number[] = [];
-    await store.compact({ onProgress: (actors) => done.push(actors) });
+    await store.compact({ onlyDeleted: false, onProgress: (actors) => done.push(actors) });
     assertEquals(done, [2]);
     assertEquals((await engine.history("kept", untold)).events.length, 1_000);
     await engine.moveCursor("sums", Number.MAX_SAFE_INTEGER);
@@ -320,13 +320,13 @@ Deno.test("SqliteStore.compact() keeps states and unprojected events, and reclai
     await live(store, async (entities) => {
       const ada = entities.at(Kept, "ada");
       assertEquals(await ada.send(add(1)), 1_001);
-      const compacted = store.compact();
+      const compacted = store.compact({ onlyDeleted: false });
       assertEquals(await ada.send(add(1)), 1_002);
       await compacted;
       assertEquals(await ada.send(add(1)), 1_003);
     });
     assert(await events() < 1_000, `${await events()} events are left`);
-    await store.compact();
+    await store.compact({ onlyDeleted: false });
     await live(store, async (entities) => {
       assertEquals([await entities.at(Kept, "ada").send(add(1)), await entities.at(Kept, "bob").send(add(1))], [
         1_004,
