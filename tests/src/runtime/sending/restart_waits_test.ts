@@ -358,7 +358,8 @@ test("a stopped hook keeps waiting for a receiver whose own tell to the parent n
 
 test("released tells count in the figures of a mailbox, and in the load of its actor", async () => {
   await using family = new Family();
-  const slowly = SupervisorStrategy.restart(3, 10_000, { backoff: 1_000 });
+  // From a backoff of one second on, the load only says that the actor cannot answer.
+  const slowly = SupervisorStrategy.restart(3, 10_000, { backoff: 900 });
   await family.start(childrenOf(1, { stopped: () => family.tell("parent", 3) }), { strategy: slowly });
   await family.crash();
   await family.clock.advance(500);
