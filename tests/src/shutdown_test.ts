@@ -182,6 +182,18 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     assertEquals({ ms, saves: stage.log.filter((entry) => entry === "saved").length }, { ms: 5_020, saves: 2 });
   });
 
+  test(`${call} keeps an actor with a short stopTimeout while others work, but does not wait for it`, async () => {
+    await using stage = new Stage();
+    const jobs = new Jobs();
+    const addrs = new Map<string, Addr<Do>>();
+    const children = { worker: { stopTimeout: 0 }, hung: { stopTimeout: 0 } };
+    const root = await stage.spawn("root", parentOf([], addrs, children));
+    addrs.get("hung")!.trySend(act(hang));
+    for (let n = 0; n < 10; n++) root.trySend(act(() => addrs.get("worker")!.send(jobs.of(50))));
+    await stage.clock.advance(10);
+    assertEquals({ ms: await durationOf(stage, drain(stage, root)), done: jobs.done }, { ms: 490, done: 10 });
+  });
+
   test(`${call} gives slow handlers the time of a long timeout`, async () => {
     await using stage = new Stage();
     const jobs = new Jobs();
@@ -300,6 +312,16 @@ test("stop({ drain: true }) leaves a child's handler its own stopTimeout after t
   stage.take();
   await durationOf(stage, stage.system.stop(root, { drain: true }));
   assertEquals(stage.log, ["-child", "-root"]);
+});
+
+test("stop({ drain: true }) keeps a child with slow handlers while its parent has work", async () => {
+  await using stage = new Stage();
+  const jobs = new Jobs();
+  const addrs = new Map<string, Addr<Do>>();
+  const root = await stage.spawn("root", parentOf([], addrs, { child: {} }));
+  for (let n = 0; n < 5; n++) root.trySend(act(() => addrs.get("child")!.send(jobs.of(20_000), { timeout: 60_000 })));
+  const ms = await durationOf(stage, stage.system.stop(root, { drain: true, timeout: Infinity }));
+  assertEquals({ ms, done: jobs.done }, { ms: 100_000, done: 5 });
 });
 
 test("await using handles each accepted tell in real time", async () => {

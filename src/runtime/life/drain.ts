@@ -6,7 +6,8 @@
  * | -------------------------- | --------------------------------------------------------------- |
  * | no actor has work          | the first phase ends                                            |
  * | half of the timeout passes | the first phase ends, unless the original backlog still shrinks |
- * | a handler uses up its time | its actor is stopped, without waiting for its turn              |
+ * | a handler uses up its time | the first phase does not wait for it                            |
+ * | the first phase is over    | actors with such a handler are stopped ahead of their turn      |
  * | the deadline passes        | all actors that have work are stopped together                  |
  * @module
  */
@@ -81,6 +82,7 @@ export class Drain {
       .map((cell) => [cell, cell.mailbox.taken + cell.queued + cell.mailbox.waitingMessages]);
     this.#backlog = this.#countBacklog();
     this.#check();
+    finishing.done.then(() => this.#check());
   }
 
   /** Milliseconds since the drain began. */
@@ -94,18 +96,22 @@ export class Drain {
   }
 
   #check(): void {
+    this.close();
     const { finishing, passedMs } = this;
     const { root, timeoutMs, deadlineMs, rootHandlerMs } = this.#options;
     const handlerMs = handlerMsOf(timeoutMs);
     const isOver = passedMs >= deadlineMs;
+    // The work of others may need an actor whose handler is overdue, such as one with a short `stopTimeout`.
+    const areOthersWorking = !isOver && (!finishing.hasEnded || root?.isBusy || root?.queued);
     let nextMs = Math.min(handlerMs - ABORT_GRACE_MS, deadlineMs - passedMs);
     for (const cell of cellsOf(finishing.scope)) {
       if (cell.loop.stop?.drain === false || cell.loop.incarnation?.isClosed) continue;
       const limitMs = (cell === root ? rootHandlerMs : undefined) ?? cell.options.stopTimeout ?? handlerMs;
       const graceMs = graceOf(isOver && root === undefined ? Math.min(limitMs, timeoutMs) : limitMs);
-      const leftMs = cell.isBusy
-        ? limitMs - graceMs - Math.min(passedMs, cell.busyMs!)
-        : Math.max(limitMs - graceMs, RECHECK_MS);
+      let leftMs = limitMs - graceMs - Math.min(passedMs, cell.isBusy ? cell.busyMs! : 0);
+      const isSpared = leftMs <= 0 && cell !== root && areOthersWorking;
+      if (isSpared) finishing.skipHandlerOf(cell);
+      if (isSpared || !cell.isBusy) leftMs = Math.max(limitMs - graceMs, RECHECK_MS);
       // The deadline of a subtree is its root's. The handlers of descendants keep their own stop timeouts.
       const isDescendant = root !== undefined && cell !== root;
       if (leftMs <= 0) this.#cutShort(cell, graceMs);
