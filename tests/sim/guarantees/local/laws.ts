@@ -36,6 +36,7 @@ export const EXCUSES = {
   "an abandoned instance skips stopped": "It does not run if a handler was abandoned",
   "a restart ends children without a notice": "the children that its own restart stops",
   "a restart fails the asks of its children": "The asks of the actor's own children",
+  "a group restart fails the asks that stall it": "an ask to a sibling that waits for the asker to stop",
 } as const;
 
 export type Law = keyof typeof LAWS;

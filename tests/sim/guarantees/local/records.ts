@@ -41,6 +41,14 @@ export class Life {
     if (this.parent === undefined) return false;
     return this.parent.life === ancestor ? this.parent.abortedAt < Infinity : this.parent.life.isStoppedBy(ancestor);
   }
+
+  /** Whether `member` waits for the restart of its group, and this actor is another member or descends from one. */
+  mayStallRestartOf(member: Life): boolean {
+    if (this.parent === undefined || this === member) return false;
+    if (this.parent !== member.parent) return this.parent.life.mayStallRestartOf(member);
+    const isGroup = this.parent.life.blueprint.options.children !== "one-for-one";
+    return isGroup && member.instances.at(-1)!.abortedAt < Infinity;
+  }
 }
 
 /** One instance of an actor's class. */

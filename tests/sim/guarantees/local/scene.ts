@@ -123,6 +123,9 @@ export class Scene {
     this.history.note(to.name, `has made #${receipt.id} ${receipt.result}`);
     if (receipt.result !== "closed" || !to.addr.isAlive) return;
     if (from?.isStoppedBy(to)) return this.history.excuse("a restart fails the asks of its children");
+    if (job.way === "ask" && from?.mayStallRestartOf(to)) {
+      return this.history.excuse("a group restart fails the asks that stall it");
+    }
     this.judge.violate("an accepted message is handled", to, `lives, and has turned #${receipt.id} away`);
   }
 
