@@ -130,6 +130,28 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     assertEquals(stage.unobserved, []);
   });
 
+  test(`${call} resumes a paused stream into which a handler writes`, async () => {
+    await using stage = new Stage();
+    const jobs = new Jobs();
+    const addrs = new Map<string, Addr<Do>>();
+    const root = await stage.spawn("root", parentOf([], addrs, { reader: {}, writer: {} }));
+    const { readable, writable } = new TransformStream<number, number>();
+    const writer = writable.getWriter();
+    await addrs.get("reader")!.send(act((ctx) => void ctx.addStream(readable, { item: () => void jobs.done++ })));
+    for (let n = 0; n < 20; n++) addrs.get("writer")!.trySend(act(() => writer.write(n).then(() => pause(stage, 1))));
+    const ms = await durationOf(stage, drain(stage, root));
+    assertEquals({ done: jobs.done, reports: stage.unobserved }, { done: 20, reports: [] });
+    assertLess(ms, 2_100);
+  });
+
+  test(`${call} does not resume the interval of an actor whose own handler is slow`, async () => {
+    await using stage = new Stage();
+    const jobs = new Jobs();
+    const root = await stage.spawn("root", { started: (ctx) => void ctx.runInterval(100, jobs.of(3_000)) });
+    await stage.clock.advance(100);
+    assertEquals({ ms: await durationOf(stage, drain(stage, root)), done: jobs.done }, { ms: 3_000, done: 1 });
+  });
+
   test(`${call} lets a child's paused timer run once its parent owes a reply`, async () => {
     await using stage = new Stage();
     const addrs = new Map<string, Addr<Do>>();
