@@ -31,7 +31,7 @@ export class TransactionEncoder {
 
   /** The encoded transaction: one string, or UTF-8 chunks if it has very many statements or a very long value. */
   get steps(): string | readonly Uint8Array[] {
-    if (this.#chunks === undefined && !this.#parts.some(isLong)) return this.text;
+    if (this.#chunks === undefined && !hasLongPart(this.#parts)) return this.text;
     return [...this.#chunks ?? [], bytesOf(this.#parts)];
   }
 
@@ -63,14 +63,15 @@ export class TransactionEncoder {
   }
 }
 
-function isLong(part: string | number): boolean {
-  return typeof part === "string" && part.length >= LONG_PART_LENGTH;
+function hasLongPart(parts: readonly (string | number)[]): boolean {
+  for (const part of parts) if (typeof part === "string" && part.length >= LONG_PART_LENGTH) return true;
+  return false;
 }
 
 /** The parts as UTF-8, with `\0` between them. */
 function bytesOf(parts: readonly (string | number)[]): Uint8Array {
   const encoder = new TextEncoder();
-  if (!parts.some(isLong)) return encoder.encode(parts.join("\0"));
+  if (!hasLongPart(parts)) return encoder.encode(parts.join("\0"));
   const encoded = parts.map((part) => encoder.encode(`${part}`));
   const bytes = new Uint8Array(encoded.reduce((length, part) => length + part.length + 1, -1));
   let at = 0;
