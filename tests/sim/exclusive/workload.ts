@@ -38,8 +38,12 @@ class List extends MethodActor {
     this.#usedAtMs = workload.scene.sim.now;
   }
 
-  override async started(): Promise<void> {
-    const { scene } = this.#workload;
+  override async started(ctx: ContextOf<List>): Promise<void> {
+    const { scene, lives } = this.#workload;
+    // A node that has been away discards its actors without their `stopped` hooks.
+    ctx.address.closed.then(() => {
+      if (this.life.host.wasAway && this.life.endedAtMs === undefined) lives.end(this.life);
+    });
     if (scene.random.chance(0.3)) await this.life.host.sleep(scene.random.pick([5, 150]));
   }
 
