@@ -7,6 +7,7 @@ import { systemClock, unixMs } from "../../base/clock.ts";
 import { constructWithState, hasReadState, restoreState } from "../actor/durable_actor.ts";
 import { callHook, hasHook, isHandled } from "../actor/turn/handlers.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
+import { checkReplacedCollections } from "../actor/upgrade/replaced_collections.ts";
 import { rowName } from "../collection/invocation_rows.ts";
 import { HeldBy } from "../common/errors.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
@@ -61,7 +62,13 @@ export function actorChecker(kind: HostedKind): CompatibilityChecker {
         return `It has no handler for its timer "${message.type}"`;
       }
     }
-    for (const { name } of await store.collections(entityId)) {
+    const collections = await store.collections(entityId);
+    try {
+      checkReplacedCollections(kind, collections, state);
+    } catch (error) {
+      return describeWithCauses(error);
+    }
+    for (const { name } of collections) {
       const error = await describeUnreadableRow(kind, entityId, name, store);
       if (error !== undefined) return error;
     }

@@ -4,7 +4,7 @@
  */
 
 import type { AnyMessage } from "../../../message.ts";
-import { timerName, type TimerRow, UNKNOWN_VERSION } from "../../store/turn.ts";
+import { type TimerRow, UNKNOWN_VERSION } from "../../store/turn.ts";
 import { decode, hasTags, uncheckedText } from "../../value/storable.ts";
 import { checkVersion, migrateMessage, type Migration } from "./migration.ts";
 
@@ -53,11 +53,11 @@ export class StoredMessages {
       const stored: AnyMessage = decode(timer.text);
       const message = this.read(stored, timer.version ?? 0);
       if (message === stored) continue;
-      const givenName = timer.name === stored.type ? undefined : timer.name.slice(stored.type.length + 1);
+      const suffix = timer.name.slice(stored.type.length);
       const { version } = this;
       migrated.push([
         timer,
-        message && { ...timer, name: timerName(message.type, givenName), text: uncheckedText(message), version },
+        message && { ...timer, name: message.type + suffix, text: uncheckedText(message), version },
       ]);
     }
     if (migrated.length === 0) return undefined;

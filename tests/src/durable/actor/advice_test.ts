@@ -2,7 +2,7 @@
 
 import { assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { Rejection } from "../../../../mod.ts";
-import { ask, Collection, type DurableContextOf, DurableMethodActor, entity } from "../../../../src/durable/mod.ts";
+import { ask, Collection, DurableMethodActor, entity } from "../../../../src/durable/mod.ts";
 import { hostTea, logOf, script, Stock, Stocks } from "../stock.ts";
 
 const causeOf = async (sent: Promise<unknown>) => `${(await assertRejects(() => sent, Error)).cause}`;
@@ -49,40 +49,14 @@ Deno.test("state changes outside a handler are reported only once for a kind", a
   assertEquals(log.match(/lost-change/g), ["lost-change"]);
 });
 
-type Hold = { seats: number[]; name?: string; cancels?: boolean; rejects?: boolean };
-
 class Show extends DurableMethodActor<object> {
   readonly guests = new Collection<string, boolean>(this, "guests");
-  hold({ seats, cancels, rejects, ...options }: Hold, ctx: DurableContextOf<Show>): void {
-    if (cancels) ctx.cancelLater("release");
-    for (const seat of seats) ctx.runLater(1_000, { type: "release", seat }, options);
-    if (rejects) throw new Rejection("No");
-  }
-  release({ seat }: { seat: number }, ctx: DurableContextOf<Show>): void {
-    if (seat > 0) ctx.runLater(1_000, { type: "release", seat: seat - 1 });
-  }
   refuse({ writes }: { writes: boolean }): void {
     if (writes) this.guests.set("ada", true);
     throw new Rejection("No");
   }
 }
 const Shows = entity<Show>("show");
-
-Deno.test("runLater() warns once when an unnamed timer replaces one with a different payload", async () => {
-  const hold = (...calls: Hold[]) =>
-    logOf(async (entities, clock) => {
-      entities.host(Shows, () => new Show({}));
-      for (const call of calls) await Promise.allSettled([ask(entities.at(Shows, "a")).hold(call)]);
-      await clock.advance(10_000);
-    });
-  const once = /^warn timer-replaced: The timer "release" of \/show\/a .*\{ name \}.*$/;
-  assertMatch(await hold({ seats: [1] }, { seats: [2] }, { seats: [3] }), once);
-  assertMatch(await hold({ seats: [1, 2] }), once);
-  assertEquals(await hold({ seats: [2] }, { seats: [2] }), "");
-  assertEquals(await hold({ seats: [1, 2], name: "last" }), "");
-  assertEquals(await hold({ seats: [1] }, { seats: [2], cancels: true }), "");
-  assertEquals(await hold({ seats: [1] }, { seats: [2], rejects: true }), "");
-});
 
 Deno.test("a Rejection warns once if rolling back its rows resets the actor's instance fields", async () => {
   const refuse = (writes: boolean) =>

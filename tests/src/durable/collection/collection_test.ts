@@ -374,14 +374,12 @@ Deno.test("A row migration gets the key, and one that drops a field by accident 
   assertEquals(await right.run(all), [[0, { id: 0, row: { n: 0 } }]]);
 });
 
-Deno.test("A migration for a collection that is not declared is refused, and a renamed one is reported", async () => {
+Deno.test("A migration for a collection that is not declared is refused, and a renamed one holds its actor", async () => {
   const store = new AuditedStore();
   await using old = await open(store);
   await old.run(fill(1));
   await using box = await open(store, { name: "renamed" });
-  await box.run(all);
-  await box.clock.settle();
-  assertEquals(box.events.map((event) => event.kind === "unreadable" && event.what), ['its collection "rows"']);
+  await assertRejects(() => box.run(all), ActorHeldError, 'pass "rows" to new Collection() again');
   await using system = new ActorSystem();
   await using entities = await Entities.open(system, { store: new AuditedStore() });
   const hostWith = (migration: object) => () => entities.host(Boxes, () => new Box(), { migrations: [migration] });
@@ -389,16 +387,6 @@ Deno.test("A migration for a collection that is not declared is refused, and a r
   assertThrows(hostWith({ collection: { rows: () => 1 } }), TypeError, "use collections");
   const migrations = [{ collections: { row: () => 1 } }];
   assertThrows(() => entities.host(Boxes, () => new Box(), { migrations }), TypeError, 'the collection "row", which');
-});
-
-Deno.test("A field that was replaced by a collection without moving its data is reported", async () => {
-  const store = new AuditedStore();
-  await using old = await open(store, { name: "other" });
-  await old.run(({ state }) => void Object.assign(state, { rows: [1] }));
-  await using box = await open(store);
-  await box.run(all);
-  await box.clock.settle();
-  assertEquals(box.events.map((event) => event.kind === "unreadable" && event.what), ["its field rows"]);
 });
 
 Deno.test("given() has collections that a test fills and reads, and rolls them back with a throw", () => {

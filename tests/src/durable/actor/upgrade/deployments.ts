@@ -137,6 +137,17 @@ function nextRelease(release: Release, random: Seeded, id: number): Release {
   }
 }
 
+/** Appends the migration that a release needs if it both drops and adds fields, which would look like a rename. */
+function withRemovals(before: Release, release: Release): Release {
+  const dropped = before.fields.filter(({ id }) => !release.fields.some((field) => field.id === id));
+  if (dropped.length === 0 || Object.keys(initialOf(release)).every((name) => name in initialOf(before))) {
+    return release;
+  }
+  const isKept = ([name]: [string, unknown]) => !dropped.some((field) => field.name === name);
+  const state = (old: any) => Object.fromEntries(Object.entries(old).filter(isKept));
+  return { ...release, migrations: [...release.migrations, { state }] };
+}
+
 /** The reference model: an actor that stays in memory and is never stored. */
 class Model {
   /** Undefined until something has made the actor exist. */
@@ -197,6 +208,7 @@ export async function playDeployments(storage: Storage, random: Seeded, lives = 
       do release = nextRelease(release, random, ++ids); while (
         release.fields.length < 2 && release.migrations === before.migrations
       );
+      release = withRemovals(before, release);
       for (const model of models.values()) model.upgrade(before, release);
     }
     if (random.below(4) === 0) await storage.compact?.();

@@ -1,4 +1,4 @@
-// A field of the state whose type the code has changed is reported, and never held.
+// A field of the state whose type the code has changed holds its actor, unless a migration has passed over it.
 
 // deno-lint-ignore-file no-explicit-any
 import { assertEquals, assertStringIncludes } from "@std/assert";
@@ -34,7 +34,7 @@ class World {
     await using entities = await Entities.open(system, { store: this.store });
     entities.host(Things, () => new Thing(initial) as any, { migrations: this.migrations });
     for (const [key, message] of Object.entries(messages)) {
-      replies.push(await (entities.at(Things, key) as any).send(message));
+      replies.push(await (entities.at(Things, key) as any).send(message).catch((error: Error) => error.name));
     }
     await clock.settle();
     return { replies, reports };
@@ -56,22 +56,22 @@ const CHANGES: [before: unknown, after: unknown, text: string][] = [
   [{ street: "" }, "", "is an object, but the initial state now has a string there"],
 ];
 
-Deno.test("A stored field whose type the code has changed is found before a deployment and reported on load", async () => {
+Deno.test("A stored field whose type the code has changed is found before a deployment and holds its actor", async () => {
   for (const [before, after, text] of CHANGES) {
     const world = new World();
     await world.deploy({ n: 0, deep: { field: before } }, { a: put({ n: 1 }), b: put({ deep: { field: after } }) });
     const initial = { n: 0, deep: { field: after } };
     assertEquals(await world.misfits(initial), ["a"]);
     const { replies, reports } = await world.deploy(initial, { a: put(), b: put() });
-    assertEquals(replies[0], { n: 1, deep: { field: before } });
+    assertEquals(replies, ["ActorHeldError", { n: 0, deep: { field: after } }]);
     assertEquals(reports.length, 1);
-    assertStringIncludes(reports[0]!, `/thing/a Cannot read its field deep.field: The stored field deep.field ${text}`);
+    assertStringIncludes(reports[0]!, `The stored field deep.field ${text}`);
   }
 });
 
 test("Every field with a changed type is reported until a migration converts it", async (world) => {
   await world.deploy({ x: "0", y: "0" }, { a: put({ x: "50" }) });
-  assertEquals((await world.deploy({ x: 0, y: 0 }, { a: put() })).reports.length, 2);
+  assertEquals((await world.deploy({ x: 0, y: 0 }, { a: put() })).replies, ["ActorHeldError"]);
   world.migrations = [{ state: ({ x, y }) => ({ x: Number(x), y }) }];
   assertEquals((await world.deploy({ x: 0, y: 0 })).reports, []);
   assertEquals(await world.misfits({ x: 0, y: 0 }), ["a"]);
@@ -79,12 +79,16 @@ test("Every field with a changed type is reported until a migration converts it"
   assertEquals(await world.deploy({ x: 0, y: 0 }, { a: put() }), { replies: [{ x: 50, y: 0 }], reports: [] });
 });
 
-test("A union-typed field is reported only if its default has changed type since the actor was stored", async (world) => {
+test("A union-typed field holds its actor only if its default has changed type without a migration", async (world) => {
   await world.deploy({ limit: false, owner: null, n: 0 }, { a: put({ limit: 5, owner: "ada" }), b: put({ n: 1 }) });
   assertEquals((await world.deploy({ limit: false, owner: null, n: 0, added: 0 }, { a: put() })).reports, []);
   const initial = { limit: 100, owner: "", n: null };
-  const { reports } = await world.deploy(initial, { a: put(), b: put({ n: 2 }), c: put({ limit: false }) });
-  assertEquals(reports.map((text) => text.split(":")[0]), ["/thing/b Cannot read its field limit"]);
+  await world.deploy(initial, { a: put(), c: put({ limit: false }) });
+  assertEquals(await world.misfits(initial), ["b"]);
+  world.migrations = [{}];
+  const { replies } = await world.deploy(initial, { b: put({ n: 2 }) });
+  assertEquals(replies, [{ limit: false, owner: null, n: 2, added: 0 }]);
+  await world.deploy(initial, { c: put({ n: 1 }) });
   assertEquals(await world.misfits(initial), []);
   assertEquals((await world.deploy(initial, { a: put(), b: put(), c: put() })).reports, []);
 });
