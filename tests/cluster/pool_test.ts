@@ -93,8 +93,11 @@ Deno.test("a new cluster pool for each message uses all actors, also beside a po
 
 Deno.test("a new pool of new addresses for each message uses all actors, also if a name is vacant", async () => {
   await using cluster = new Cluster();
-  const { a, b, round } = await group(cluster);
-  for (const client of [new ClusterClient(a), new ClusterClient(b)]) {
+  const { a, round } = await group(cluster);
+  const outsider = cluster.node("c");
+  await cluster.run(outsider.join(["a:7000"]));
+  await cluster.run(outsider.waitForActor("desks", { count: 3 }));
+  for (const client of [new ClusterClient(a), new ClusterClient(outsider)]) {
     for (const vacant of [[], ["nobody"]]) {
       const notes = await round(6, () =>
         poolOf([
