@@ -14,8 +14,8 @@ export type ForkRisk =
   /** A copied command has sent the old key to this child. Applies if the child has not ended. */
   | { readonly type: "old-key"; readonly child: DurableAddress }
   /**
-   * The fork would use `newKey` in place of this child. Applies if the child had begun at `forkedAt`, and was started
-   * by a step, by another program, or before `again()`.
+   * The fork would use `newKey` in place of this child. Applies if a step or another program had started the child by
+   * `forkedAt`, or if the workflow had started it before `again()`.
    */
   | {
     readonly type: "second-child";
@@ -24,7 +24,8 @@ export type ForkRisk =
     /** Whether the fork would start or call the new child, and not only tell or cancel it. */
     readonly isCertain: boolean;
     readonly forkedAt: number;
-    readonly hasEarlierRounds: boolean;
+    /** When this round first addressed the child; undefined in the first round. An older child is not this round's. */
+    readonly earlierRoundsUntil: number | undefined;
   }
   /**
    * The fork may join this child with an undo, as the original's call did. Applies if the child has succeeded, because
