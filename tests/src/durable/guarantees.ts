@@ -144,7 +144,7 @@ guarantee(
   async (kind, store, clock) => {
     await live(store, async (entities) => {
       const ada = entities.at(kind, "ada");
-      await ada.send({ type: "later", ms: 1_000, n: 100 });
+      await ada.send({ type: "later", ms: 1_000, n: 1 });
       await ada.send({ type: "later", ms: 2_000, n: 1 });
       await clock.advance(1_500);
       assertEquals(await ada.send(add(0)), 0);

@@ -145,7 +145,7 @@ Deno.test("the rows of a collection are read in pages, and checked against new c
   assertMatch(unreadable!.error, /^Cannot read the row \["a",1100\] of "books"/);
   assertMatch(
     (await checkHistories(store, Shelves, () => new Shelf("tomes")))[0]!.error,
-    /"books", which the code does not/,
+    /collection "books": The code has dropped it/,
   );
 });
 
