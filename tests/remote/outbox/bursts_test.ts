@@ -2,6 +2,7 @@ import "../../support/dirty_buffers.ts";
 import { assertEquals, assertLess } from "@std/assert";
 import { ActorSystem, MethodActor, type SendResult, tell } from "../../../mod.ts";
 import { type ConnectOptions, MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
+import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 
@@ -44,12 +45,22 @@ test("a burst to a server does not exceed a bound that the program has set", asy
   assertLess(0, await countRefused({ maxWaiting: 100 }, burstOf(1_000, "")));
 });
 
-test("a flood to a server that lasts for many turns of the event loop is refused", async () => {
-  const refused = await countRefused({}, async (add) => {
+/** Sends 45 photos, each in a turn of its own, and this many milliseconds apart. */
+function countRefusedInTurns(gapMs: number): Promise<number> {
+  const clock = new ManualClock();
+  return countRefused({ clock }, async (add) => {
     for (let n = 0; n < 45; n++) {
       add(PHOTO);
-      await new Promise((resolve) => setTimeout(resolve, 0));
+      await clock.advance(gapMs);
     }
   });
+}
+
+test("a burst to a server may take many turns of the event loop, within a second", async () => {
+  assertEquals(await countRefusedInTurns(10), 0);
+});
+
+test("a flood to a server that lasts for seconds is refused", async () => {
+  const refused = await countRefusedInTurns(100);
   assertLess(0, refused);
 });

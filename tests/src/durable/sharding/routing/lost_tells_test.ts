@@ -222,7 +222,7 @@ test("tells by key that find their shard's queue full, or still wait in it at a 
   using chat = await Chat.start("unhosted");
   // The first tells are a burst, on top of which the bound counts.
   chat.say(SHARD_BUFFER_LENGTH_MAX + 1);
-  await chat.sim.advance(1);
+  await chat.sim.advance(1_000);
   const said = chat.say(SHARD_BUFFER_LENGTH_MAX);
   assertEquals(await chat.outcome(), ONE_LOGGED);
   await chat.sim.run(chat.sender.close());
