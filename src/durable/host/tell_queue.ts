@@ -12,6 +12,8 @@ import { DELIVERIES_PER_ACTOR, QUEUED_DELIVERIES_MAX } from "./limits.ts";
 export interface PendingTell extends DeliveryState<TellRow> {
   /** Whether an earlier delivery may have been committed by the receiver. */
   isInDoubt: boolean;
+  /** How often the receiver's process was lost while this tell was the first one in flight. */
+  crashes: number;
   /** The previous and next tells in the queue's linked list. */
   previous: PendingTell | undefined;
   next: PendingTell | undefined;

@@ -31,6 +31,8 @@ interface Thrown {
 export interface FailureNotes {
   /** Overrides the log code that is derived from the failure's outcome. */
   readonly code?: LogCode;
+  /** Overrides what the heading says of the actor, such as "failed". */
+  readonly what?: string | undefined;
   readonly remedy?: string | undefined;
   /** See {@linkcode Occurrence.outageOf}. */
   readonly outageOf?: string | undefined;
@@ -45,7 +47,8 @@ export function occurrenceOf(record: LogRecord, place: string = originOf(chainOf
 export function occurrenceOfFailure(failure: UnobservedFailure, notes: FailureNotes = {}): Occurrence {
   const { code, remedy, outageOf } = notes;
   const { addr: { id: subject }, error, dropped } = failure;
-  const [ownCode, what] = outcomeOf(failure);
+  const [ownCode, outcome] = outcomeOf(failure);
+  const what = notes.what ?? outcome;
   const chain = chainOf(error);
   const heading = `Actor ${lineOf(subject, LOGGED_CHARS_MAX)} ${what}`;
   const stacks = chain.map(({ text, frames }) => [text, ...frames].join("\n    "));

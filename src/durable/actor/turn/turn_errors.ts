@@ -34,6 +34,19 @@ export function heldError(entityId: string, { type: messageType }: AnyMessage, {
   return new ActorHeldError(text, { target, messageType, cause });
 }
 
+/** The error for a message that must follow an overdue timer, which is suspected of killing the process. */
+export function postponedTimerError(
+  entityId: string,
+  { type: messageType }: AnyMessage,
+  timer: { readonly name: string },
+  cause: Error,
+): MessageError {
+  const target = `/${entityId}`;
+  const text = `Cannot handle "${messageType}": ${target} is held while its overdue timer "${timer.name}" is ` +
+    "postponed, because that may be crashing the process. Find the timer with troubles(), and retry() or drop() it";
+  return new ActorHeldError(text, { target, messageType, cause });
+}
+
 /** The error for a query whose handler has changed or sent something. */
 export function queryError(entityId: string, { type: messageType }: AnyMessage): MessageError {
   const target = `/${entityId}`;

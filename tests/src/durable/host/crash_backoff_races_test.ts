@@ -110,6 +110,7 @@ test("a wait for a tell ends its postponement, even before the tell's queue has 
   const clock = new ManualClock();
   const postponement = new Postponement("It may crash", clock, 60_000);
   const outbox = new Outbox({
+    receiverLost: () => undefined,
     now: () => clock.now(),
     reports: new Reports(clock),
     clock,

@@ -11,6 +11,7 @@ import { needs } from "../../../support/permissions.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { runInFile, sqlOf } from "../sqlite_file.ts";
 import { hostPreviews } from "./fixtures/previews.ts";
+import { hostBillings, hostReports, Reports } from "./fixtures/reports.ts";
 import { hostUploads, projectSizes } from "./fixtures/uploads.ts";
 
 needs("net", "read", "write");
@@ -113,4 +114,31 @@ Deno.test("the stored notes of a projection and an index build postpone both, an
     });
     await clock.advance(3_000);
     assertEquals(projected, [7]);
+  }));
+
+Deno.test("stored notes postpone their workflow, which then continues", () =>
+  inFolder(async (folder) => {
+    await using store = await openCrashed(folder, "crashed_workflow.sql");
+    using log = recordLog();
+    const clock = new ManualClock(6_000);
+    await using system = new ActorSystem({ clock });
+    await using entities = await Entities.open(system, { store });
+    let renders = 0;
+    hostReports(entities, () => renders++);
+    await clock.advance(1_000);
+    assertEquals({ renders, subject: log.records[0]?.subject }, { renders: 0, subject: "/report/q3" });
+    await clock.advance(3_000);
+    assertEquals(await entities.at(Reports, "q3").result(), "rendered");
+  }));
+
+Deno.test("a stored tell to an ended workflow is logged with its own type and its sender", () =>
+  inFolder(async (folder) => {
+    await using store = await openCrashed(folder, "crashed_workflow.sql");
+    using log = recordLog();
+    const clock = new ManualClock(6_000);
+    await using system = new ActorSystem({ clock });
+    await using entities = await Entities.open(system, { store });
+    hostBillings(entities);
+    await clock.advance(100);
+    assertMatch(log.records[0]!.message, /^Actor \/billing\/b rejected a message: .*"finished" from \/session\/s /);
   }));

@@ -18,7 +18,15 @@ import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 
 /** Where a file is rendered. */
-export type Place = "step" | "code after a step" | "code after a sleep" | "timer" | "tell" | "in-memory tell";
+export type Place =
+  | "step"
+  | "code after a step"
+  | "code after a sleep"
+  | "code after a race"
+  | "code after a failed step"
+  | "timer"
+  | "tell"
+  | "in-memory tell";
 
 type Render = Message & { type: "render"; file: string };
 type Upload = Message & { type: "upload"; place: Place; file: string; to: string };
@@ -118,7 +126,7 @@ export class CrashingService extends Simulation implements Disposable {
 
   /** Has a file rendered by the actor `to`, or by a workflow with the file's name. */
   async upload(place: Place, file: string, to: string = file): Promise<void> {
-    if (/step|sleep/.test(place)) await this.entities.at(Imports, file).start(place);
+    if (/step|code/.test(place)) await this.entities.at(Imports, file).start(place);
     else await this.entities.at(Previews, to).send({ type: "upload", place, file, to });
   }
 
@@ -179,10 +187,13 @@ export class CrashingService extends Simulation implements Disposable {
     entities.host(Previews, () => new Preview({ files: [] }));
     entities.hostInMemory(Printers, () => new Printer());
     entities.host(Imports, async (place, { key, step, sleep }) => {
-      await step("fetch", async () => {
-        await work(100);
-        if (place === "step") parse(key);
-      });
+      if (place === "code after a race") await Promise.race([step("poll", () => work(20_000)), sleep(100)]);
+      else if (place === "code after a failed step") {
+        await step("probe", () => Promise.reject(new Error("Not found")), { tries: 1 }).catch(() => "It is optional");
+      } else {await step("fetch", async () => {
+          await work(100);
+          if (place === "step") parse(key);
+        });}
       if (place === "code after a sleep") await sleep(100);
       if (place !== "step") parse(key);
       return key;

@@ -239,6 +239,7 @@ Deno.test("handled() opens a shard again that is lost while it is being opened",
 Deno.test("the receivers of an outbox include those of tells that it has not read", async () => {
   const clock = new ManualClock();
   const outbox = new Outbox({
+    receiverLost: () => undefined,
     now: () => clock.now(),
     reports: new Reports(clock),
     ...{ clock, timers: clock, shard: undefined, busy: undefined, probe: undefined, emit: () => {} },
