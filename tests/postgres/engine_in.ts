@@ -20,6 +20,7 @@ export function engineIn(store: SharedStore): ExclusiveStore {
     addRelease: store.addRelease.bind(store),
     isIndexed: store.isIndexed.bind(store),
     findRuns: store.findRuns.bind(store),
+    findUndone: store.findUndone.bind(store),
     tallyRuns: store.tallyRuns.bind(store),
     unfinishedKinds: store.unfinishedKinds.bind(store),
     keys: store.keys.bind(store),

@@ -77,6 +77,7 @@ async function mostPages({ engine, run }: Trial): Promise<number> {
     await engine.findRuns(range, STATUSES);
     await engine.tallyRuns(range, "running");
   }
+  await engine.findUndone({ kind: "k", before: { endedAt: 9, stream: "a/5" }, limit: 5 });
   await shard.countRuns("k");
   await shard.runs("k", "running", undefined);
   await shard.moveCursor("p", 1, writer.claim);

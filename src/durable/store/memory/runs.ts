@@ -3,6 +3,7 @@
  * @module
  */
 
+import { compareText } from "../key_range.ts";
 import {
   compareRuns,
   type FoundRun,
@@ -12,6 +13,7 @@ import {
   type RunRange,
   type RunRow,
   type RunTally,
+  type UndoneRange,
   type UnfinishedStatus,
 } from "../runs.ts";
 import { type EventRow, kindOf } from "../turn.ts";
@@ -61,6 +63,22 @@ export class MemoryRuns {
       .filter((row) => tag === undefined || JSON.parse(row.tags).includes(tag));
     return newestRuns([...found], limit);
   }
+
+  /** Finds the undone workflows in a range, the last to end first. */
+  findUndone({ kind, before, limit }: UndoneRange): FoundRun[] {
+    const found = this.#rows.values()
+      .filter((row) => row.status === "undone" && kindOf(row.stream) === kind && compareEnds(row, before) < 0);
+    return lastEndedRuns([...found], limit);
+  }
+}
+
+/** Returns the `limit` most recently ended workflows, the last to end first. */
+export function lastEndedRuns(rows: readonly FoundRun[], limit: number): FoundRun[] {
+  return rows.toSorted((a, b) => compareEnds(b, a)).slice(0, limit);
+}
+
+function compareEnds(a: FoundRun, b: Pick<FoundRun, "endedAt" | "stream">): number {
+  return a.endedAt! - b.endedAt! || compareText(a.stream, b.stream);
 }
 
 /** Returns the `limit` most recently started workflows, newest first. */

@@ -7,7 +7,7 @@ import type { Clock } from "../../../base/clock.ts";
 import { LEASE_MS } from "../../common/limits.ts";
 import type { Batch } from "../batch.ts";
 import { compareText, keysIn } from "../key_range.ts";
-import type { FoundRun, RunRange, RunRow, RunTally } from "../runs.ts";
+import type { FoundRun, RunRange, RunRow, RunTally, UndoneRange } from "../runs.ts";
 import type { Lease, OwnedShard, SharedShard, SharedStore, TakeConditions, TakeResult } from "../shared_store.ts";
 import {
   type Claim,
@@ -20,7 +20,7 @@ import {
 } from "../store.ts";
 import { storeTime } from "../store_time.ts";
 import { MemoryCodeVersions } from "./code_versions.ts";
-import { newestRuns, tallyOf } from "./runs.ts";
+import { lastEndedRuns, newestRuns, tallyOf } from "./runs.ts";
 import { MemoryShard, type MemoryStoreState } from "./shard.ts";
 
 /** The shards of a `MemoryStore` and the leases of their nodes. */
@@ -93,6 +93,11 @@ export class SharedMemory implements SharedStore {
   async findRuns(range: RunRange, statuses: readonly RunRow["status"][]): Promise<readonly FoundRun[]> {
     const all = await Promise.all(this.#shards.values().map((shard) => shard.findRuns(range, statuses)));
     return newestRuns(all.flat(), range.limit);
+  }
+
+  async findUndone(range: UndoneRange): Promise<readonly FoundRun[]> {
+    const all = await Promise.all(this.#shards.values().map((shard) => shard.findUndone(range)));
+    return lastEndedRuns(all.flat(), range.limit);
   }
 
   async tallyRuns(range: RunRange, status: RunRow["status"]): Promise<RunTally> {

@@ -84,8 +84,10 @@ const FORMAT_3: readonly string[] = [
   `create trigger run_deleted after delete on run when old.tags <> '[]' begin ${DELETE_TAGS} end`,
 ];
 
-/** The tables stay as they are. The number keeps out earlier releases, which would misread the rows. */
-const FORMAT_6: readonly string[] = [];
+const FORMAT_6: readonly string[] = [
+  // Without the `+`, SQLite would recompile every statement that compares `status` with a parameter, at each call.
+  "create index run_undone on run(kind, ended_at, stream) where +status = 'undone'",
+];
 
 /**
  * The statements at index `n` take a file from format `n` to the next. An empty file has format 0. Only PostgreSQL has

@@ -498,4 +498,17 @@ rule("RunStore finds and counts workflows by status, tag and time, newest first"
   assertEquals(await engine.tallyRuns({ ...all, tag }, "done"), { count: 0, last: undefined });
   assertEquals(await engine.isIndexed("k"), true);
   assertEquals((await engine.unfinishedKinds()).toSorted(), ["k", "kk"]);
+
+  const ended = (status: "done" | "undone", endedAt: number) => ({ run: { ...tagged(status, 1).run, endedAt } });
+  await writer.write(
+    turn("k/x", ended("undone", 50)),
+    turn("k/Y", ended("undone", 50)),
+    turn("k/z", ended("done", 50)),
+    turn("kk/x", ended("undone", 50)),
+  );
+  const undone = async (endedAt: number, stream: string, limit: number) =>
+    (await engine.findUndone({ kind: "k", before: { endedAt, stream }, limit })).map((row) => row.stream);
+  assertEquals(await undone(Number.MAX_SAFE_INTEGER, "", 9), ["k/x", "k/Y", "k/d"]);
+  assertEquals(await undone(50, "k/x", 1), ["k/Y"]);
+  assertEquals(await engine.findUndone({ kind: "k", before: { endedAt: 50, stream: "" }, limit: 9 }), [row]);
 });

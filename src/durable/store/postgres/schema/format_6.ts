@@ -67,11 +67,15 @@ begin
   end loop;
 end $inbox$;`;
 
+/** Finds recent failures, however long ago those workflows started. */
+const INDEX_UNDONE = "create index run_undone on cinema.run(kind, ended_at, stream) where status = 'undone';";
+
 /** No node has a lease while it runs; see `upgrade.ts`. */
 export const FORMAT_6: string = [
   RENAME_FUNCTIONS,
   REFUSE_LEASES,
   FORGET_REPLICAS,
   END_CLAIMS,
+  INDEX_UNDONE,
   REQUIRE_VERB_PREFIX,
 ].join("\n\n") + "\n";
