@@ -24,17 +24,3 @@ export class Causes<T extends { readonly at: number }> {
     return [...this.#causes.values()].sort((a, b) => b.firstAt - a.firstAt || (a.cause < b.cause ? -1 : 1));
   }
 }
-
-/** Matches HTTP statuses and other error codes, which are recognized by the word before the number. */
-const STATUS = /(?<=^|\b(?:http(?:\/\d\.?\d?)?|status|(?:status_?)?code|error|returned)\W{1,3})[45]\d\d(?![\w-]|\.\d)/;
-const OTHER_CODE = /(?<=\b(?:errno|sqlstate|(?:error|exit) code)\W{1,3})\w{1,5}\b/;
-const CODE = new RegExp(`(${STATUS.source}|${OTHER_CODE.source})`, "i");
-
-/**
- * The text of an error without the words that contain digits, except for error codes. Such words are mostly ids,
- * addresses and times.
- */
-export function causeOf(error: string): string {
-  const masked = (text: string) => text.replaceAll(/[\w-]+/g, (word) => /\d/.test(word) ? "#" : word);
-  return error.split(CODE).map((part, at) => at % 2 === 0 ? masked(part) : part).join("");
-}

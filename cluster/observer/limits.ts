@@ -150,7 +150,7 @@ export const EXPORT_STALL_MS = 60_000;
 /** Held workflows of a kind, failing ones, and troubled actors of a node, that are read to be grouped by cause. */
 export const TROUBLES_READ_MAX = 1_000;
 
-/** The newest undone workflows of a kind that are searched for recent failures: 20 statements. */
+/** The last undone workflows of a kind to end, which are searched for recent failures: 20 statements. */
 export const UNDONE_READ_MAX = 5_000;
 
 /** The pause after such a search, for each row that it has read. That limits it to about one statement a second. */
@@ -161,6 +161,9 @@ export const UNDONE_WAIT_MS = 250;
 
 /** How long a job that has failed for good needs attention. Nobody can dismiss it, so that must end by itself. */
 export const FAILED_RECENTLY_MS = 3_600_000;
+
+/** How long the overview then still mentions such a job, so that a long outage does not end in "All clear". */
+export const FAILED_EARLIER_MS = 86_400_000;
 
 /** A queue needs attention once its oldest job has waited this long: longer than an ordinary burst takes. */
 export const SLOW_QUEUE_MS = 300_000;
@@ -173,9 +176,6 @@ export const UNTAGGED_READ_MAX = 10_000;
 
 /** Causes that are listed for one sort of trouble of a kind. Errors that name a customer would have one each. */
 export const CAUSES_OF_KIND_MAX = 5;
-
-/** Characters of a cause, which has to fit into a URL. */
-export const CAUSE_CHARS_MAX = 200;
 
 /** How long the troubles of a cluster are served again, however many pages ask for them. */
 export const SURVEY_GAP_MS = 1_000;

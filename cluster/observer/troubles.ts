@@ -3,8 +3,8 @@
  * @module
  */
 
-import { copyOf, type TroubleEvent, type TroubleListener, typeOf, unixMs } from "../../src/spi.ts";
-import { causeOf, Causes } from "./causes.ts";
+import { causeOf, copyOf, type TroubleEvent, type TroubleListener, typeOf, unixMs } from "../../src/spi.ts";
+import { Causes } from "./causes.ts";
 import { DEAD_LETTERS_MAX, FAILED_ACTORS_MAX, FAILURES_MAX } from "./limits.ts";
 import { Recent } from "./recent.ts";
 import { errorText, idText, nameText } from "./shown_text.ts";

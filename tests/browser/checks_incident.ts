@@ -128,7 +128,7 @@ export const INCIDENT_CHECKS: readonly Check[] = [
         await press(page, "Retry all");
         await dialog.getByText(remedy).waitFor();
         await press(dialog, "Retry 3 workflows");
-        await dialog.getByText("Finished: 3 still held.").waitFor();
+        await dialog.getByText("Finished: 3 held.").waitFor();
         assertMatch(await dialog.innerText(), remedy);
         assertEquals(await dialog.getByText("need not cancel again").count(), 0);
         await checkLooks(page, "retry_all_held");
@@ -141,7 +141,7 @@ export const INCIDENT_CHECKS: readonly Check[] = [
         assertMatch(await dialog.innerText(), /stays held.*Will be undone only by the matching code: charge, reserve/s);
         await checkLooks(page, "cancel_before");
         await press(dialog, "Cancel workflow");
-        await dialog.getByRole("heading", { name: "Cancel: 1 workflow is still held" }).waitFor();
+        await dialog.getByRole("heading", { name: "Cancel: 1 workflow is held" }).waitFor();
         assertMatch(await dialog.innerText(), remedy);
         assertMatch(await dialog.innerText(), /You need not cancel again/);
         await checkLooks(page, "cancel_after");
@@ -153,7 +153,7 @@ export const INCIDENT_CHECKS: readonly Check[] = [
         await enter(world, "workflow?kind=order&key=2");
         await press(page, "Retry");
         await press(dialog, "Retry");
-        await dialog.getByRole("heading", { name: "Retry: 1 workflow is still held" }).waitFor();
+        await dialog.getByRole("heading", { name: "Retry: 1 workflow is held" }).waitFor();
         await page.goto("about:blank");
       }
       // The dialog has promised that the undos run after a rollback.

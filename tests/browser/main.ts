@@ -13,6 +13,7 @@
 import { chromium } from "playwright-core";
 import type { Check } from "./check.ts";
 import { ADMIN_CHECKS } from "./checks_admin.ts";
+import { BULK_CHECKS } from "./checks_bulk.ts";
 import { DURABLE_CHECKS } from "./checks_durable.ts";
 import { GATEWAY_CHECKS } from "./checks_gateway.ts";
 import { INCIDENT_CHECKS } from "./checks_incident.ts";
@@ -46,6 +47,7 @@ const CHROMIUM_CHECKS = [
   REPAIR_CHECKS,
   ADMIN_CHECKS,
   INCIDENT_CHECKS,
+  BULK_CHECKS,
   QUEUE_CHECKS,
   OPERATOR_CHECKS,
   PROXY_CHECKS,

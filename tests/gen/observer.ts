@@ -18,6 +18,7 @@ await import("../cluster/observer/routes_test.ts");
 await import("../cluster/observer/sampler_test.ts");
 await import("../cluster/observer/shown_text_test.ts");
 await import("../cluster/observer/stored/admin_actions_test.ts");
+await import("../cluster/observer/stored/bulk_repairs_test.ts");
 await import("../cluster/observer/stored/holds_test.ts");
 await import("../cluster/observer/stored/indexed_actors_test.ts");
 await import("../cluster/observer/stored/queue_actions_test.ts");

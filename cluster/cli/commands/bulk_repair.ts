@@ -5,12 +5,13 @@
  */
 
 import { textOf } from "../../../src/base/data/error_text.ts";
-import type { RepairProgress } from "../../observer/stored/documents.ts";
+import { keepStart } from "../../../src/base/data/short_text.ts";
+import type { DistinctErrors, RepairProgress } from "../../observer/stored/documents.ts";
 import { adviceFor } from "../../observer/stored/holds.ts";
 import type { Arguments } from "../arguments.ts";
 import type { CommandContext } from "../command.ts";
 import { nameOf, UsageError } from "../errors.ts";
-import { PAGE_ROWS } from "../limits.ts";
+import { PAGE_ROWS, PIPE_COLUMNS } from "../limits.ts";
 import { linesOf } from "../lines.ts";
 import { reportProgress } from "../output/progress.ts";
 import { Refusal } from "../targets/http.ts";
@@ -37,9 +38,10 @@ export async function repairAll(
   if (typeOfKind(await service.kinds(), kind) === "actor") {
     throw new UsageError(`Cannot use a filter for ${JSON.stringify(kind)}, which is a kind of actor`);
   }
-  const { count, isPartial, at, untagged, hint } = await service.count(kind, given);
+  const { count, isPartial, at, untagged, hint, ...distinct } = await service.count(kind, given);
   if (isPartial) throw new Error(`Nothing was changed. ${PARTIAL}`);
   terminal.note(`${count} ${count === 1 ? "workflow matches" : "workflows match"}.${hint ? ` ${hint}` : ""}`);
+  for (const line of errorLinesOf(distinct)) terminal.note(line);
   if (untagged) terminal.note(`The filter misses ${untagged} running workflows, which have no tags yet.`);
   if (count === 0) return await report(NOTHING_MATCHES, request, args, context);
   // Workflows that start after the count are not among those that the user confirms.
@@ -48,6 +50,13 @@ export async function repairAll(
   await warnOfOtherCode(service, request, filter, context);
   if (!args.has("yes")) await confirm(`${action} ${count === 1 ? "it" : `all ${count}`}`, context);
   await report(await follow(service.performOnAll(request, filter, count), count, context), request, args, context);
+}
+
+/** Shows what a search by error has found, if that is more than one error. */
+function errorLinesOf({ errors = [], distinctErrors = 0 }: Partial<DistinctErrors>): string[] {
+  if (distinctErrors < 2) return [];
+  const lines = errors.map(({ count, error }) => `  ${count} with: ${keepStart(error, PIPE_COLUMNS)}`);
+  return distinctErrors > errors.length ? [...lines, `  and ${distinctErrors - errors.length} other errors`] : lines;
 }
 
 /** Says beforehand if a retry or a cancel cannot help the newest of the workflows. */
@@ -113,12 +122,14 @@ async function report(
   args: Arguments,
   { terminal }: CommandContext,
 ): Promise<void> {
-  const { total, changed, unchanged, failed, errors, held = 0, holds = [], paused, untagged } = outcome;
+  const { total, changed, unchanged, failed, errors, held = 0, holds = [], paused, untagged, statuses } = outcome;
   if (args.has("json")) {
-    const counts = { total, changed, unchanged, failed, held, paused, untagged };
+    const counts = { total, changed, unchanged, failed, held, paused, untagged, statuses };
     await terminal.printJson([{ kind, action, ...counts, errors, holds }]);
   } else {
     await terminal.print([countsText(outcome)]);
+    const now = Object.entries(statuses ?? {}).map(([status, count]) => `${count} ${status}`);
+    if (now.length > 0) terminal.note(`Status now: ${now.join(", ")}.`);
     if (paused) terminal.note(`${paused} of them are paused, so no step or undo starts until "cinema resume".`);
     for (const { key, error } of errors) terminal.note(`${nameOf(kind, key)} has failed: ${error}`);
     for (const { key, error, remedy } of holds) {

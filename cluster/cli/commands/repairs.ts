@@ -133,9 +133,13 @@ const WAKE: Repair = {
   summary: "End the start delay or a sleep now",
   details: "Without a name, it ends the sleep that is due first, unless the workflow also waits for a step, a child " +
     `or a message, whose timeout that sleep may be. With a name, such as "delay", it is safe to repeat. ${NEEDS}`,
-  warning: "Each workflow's delay or next sleep ends. Repeating the command ends the sleep after that.",
-  examples: ["mail 17", "mail 17 race.1/sleep", "mail --tag tenant=acme"],
-  fields({ operands: [, , name] }) {
+  warning: "Each workflow's delay or next sleep ends, or the one that --sleep names. Without --sleep, repeating the " +
+    "command ends the sleep after that.",
+  options: { sleep: { value: "name", help: "The name of the sleep, for use with filters" } },
+  examples: ["mail 17", "mail 17 race.1/sleep", "mail --tag tenant=acme --sleep delay"],
+  fields(args) {
+    if (args.operands.length > 2) args.refuse(["sleep"], "with a named sleep");
+    const name = args.operands[2] ?? args.text("sleep");
     if (name === "") throw new UsageError("The name of the sleep is empty");
     return { name };
   },

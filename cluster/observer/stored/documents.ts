@@ -33,8 +33,21 @@ export interface StoredKinds {
   readonly kinds: readonly StoredKind[];
 }
 
+/** How many workflows or actors have exactly this error. As a filter, `errorId` selects those workflows. */
+export interface ErrorCount {
+  readonly errorId: string;
+  readonly error: string;
+  readonly count: number;
+}
+
+/** The most frequent errors of a group, and how many distinct ones it has. */
+export interface DistinctErrors {
+  readonly errors: readonly ErrorCount[];
+  readonly distinctErrors: number;
+}
+
 /** Workflows or actors of one kind that are in trouble for one cause. */
-export interface TroubleGroup {
+export interface TroubleGroup extends Partial<DistinctErrors> {
   /**
    * `"held"` and `"failing"` are workflows, `"unhosted"` are the unfinished workflows of a kind that no node hosts,
    * `"inbox"` is the oldest row of a kind whose rows stay in the inbox table, and `"state"` is an actor that cannot
@@ -52,8 +65,10 @@ export interface TroubleGroup {
   readonly count: number;
   /** The first of them. `id` names a timer, tell or event. */
   readonly some: readonly { readonly key: string; readonly id?: string | undefined }[];
-  /** For `"failed"`: when the earliest of them started. As a filter, it leaves out earlier failures with this cause. */
+  /** For `"failed"`: when the earliest of them started. */
   readonly since?: number | undefined;
+  /** For `"failed"`: when the first of them ended. As a filter, it leaves out earlier failures with this cause. */
+  readonly failedSince?: number | undefined;
   /** For `"held"` with a `cause`: what helps them. */
   readonly advice?: HoldAdvice | undefined;
 }
@@ -89,6 +104,10 @@ export interface UndoneCount {
   readonly count: number;
   /** Whether the count has reached its limit, so that there may be more. */
   readonly isPartial: boolean;
+  /** Set if it has reached the limit within the last hour, so that `recentFailures` may lack some. */
+  readonly missesRecent?: true;
+  /** The failures of the last day that are too old for `recentFailures`, and when the first of them ended. */
+  readonly earlierFailures?: { readonly count: number; readonly failedSince: number };
 }
 
 /** How many workflows of a kind have failed. */
@@ -141,8 +160,8 @@ interface Hinted {
   readonly hint?: string | undefined;
 }
 
-/** `count.json`. */
-export interface CountDocument extends Hinted {
+/** `count.json`. It has the distinct errors if the filter selects by error. */
+export interface CountDocument extends Hinted, Partial<DistinctErrors> {
   readonly count: number;
   readonly isPartial: boolean;
   /** When it was counted. A repair can pass it as `until`, to leave out the workflows that start later. */
@@ -384,11 +403,17 @@ export interface RepairProgress extends Hinted {
   readonly total: number;
   /** Those to which it was applied. One that was retried may have failed again. */
   readonly changed: number;
-  /** After `retry` or `cancel`: how many of the `changed` are held again, or still. Absent if none is. */
+  /**
+   * How many of the `changed` have each status a moment after the repair; after a `fork`, how many of their forks. It
+   * counts `"failing"` apart, and has `"unknown"` for those that did not answer. Absent after `pause`, `terminate` and
+   * `delete`, as are the next three fields.
+   */
+  readonly statuses?: Readonly<Record<string, number>> | undefined;
+  /** How many of them are held. Absent if none is. */
   readonly held?: number | undefined;
   /** The first of those for each cause, for up to ten causes. */
   readonly holds?: readonly RemainingHold[] | undefined;
-  /** After `retry` or `cancel`: how many of the `changed` are paused, and so run no step or undo yet. */
+  /** How many of them are paused, and so run no step or undo yet. */
   readonly paused?: number | undefined;
   /** Those to which it does not apply, or which no longer match the filter. */
   readonly unchanged: number;

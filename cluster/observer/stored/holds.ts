@@ -1,14 +1,13 @@
 /**
- * What helps a held workflow, and whether it is held after a repair.
+ * What helps a held workflow, and the status of workflows after a repair.
  * @module
  */
 
 import { systemClock } from "../../../mod.ts";
-import { WHEN_CAUGHT_UP, type WorkflowRef, type WorkflowStatus } from "../../../src/durable/spi.ts";
-import { ignore, keepStart, sleep } from "../../../src/spi.ts";
+import { sharedCauseOf, WHEN_CAUGHT_UP, type WorkflowRef, type WorkflowStatus } from "../../../src/durable/spi.ts";
+import { type Clock, ignore, keepStart, sleep } from "../../../src/spi.ts";
 import { ERROR_CHARS_MAX, REPAIR_ERRORS_MAX, SURVEY_TIMEOUT_MS } from "../limits.ts";
 import type { HoldAdvice, RemainingHold, RepairProgress } from "./documents.ts";
-import { sharedCauseOf } from "./filter.ts";
 
 type Ref = Pick<WorkflowRef<unknown, unknown, never>, "key" | "status">;
 
@@ -17,7 +16,7 @@ const MISMATCH = /^its code (asks for "|runs "|does not (ask for|return where)|h
 const MISSING_VERSION = /^it runs version "/;
 const CODE_FAULT = /^(its code |the \w+ function of its )/;
 
-/** The pauses between the looks at a held step that was retried. A step that takes longer counts as running. */
+/** The pauses between the looks at a repaired workflow. One that works for longer is reported as it is then. */
 const STEP_PAUSES_MS = [10, 40, 150, 300];
 
 const LAST_RESORT = "To end the workflow without its undos, terminate it.";
@@ -41,61 +40,70 @@ export function adviceFor(error = ""): HoldAdvice {
   return { needsOtherCode: false, remedy: `${remedy} ${LAST_RESORT}` };
 }
 
-/**
- * The status of a workflow once its code has reacted to a repair. `before` is its status before the repair. Never
- * rejects, because the repair has been made.
- */
-async function statusAfterRepair(ref: Ref, before: WorkflowStatus): Promise<WorkflowStatus | undefined> {
+/** The status of a workflow once it has reacted to a repair. Never rejects, because the repair has been made. */
+async function statusAfterRepair(ref: Ref, clock: Clock): Promise<WorkflowStatus | undefined> {
   const look = () =>
     ref.status({ timeout: SURVEY_TIMEOUT_MS, ...{ [WHEN_CAUGHT_UP]: true } })
       .catch(ignore("The repair must not be reported as failed"));
-  const wasHeldAtStep = before.kind === "held" &&
-    ![MISMATCH, MISSING_VERSION, CODE_FAULT].some((cause) => cause.test(before.error ?? ""));
   let status = await look();
-  for (const pauseMs of wasHeldAtStep ? STEP_PAUSES_MS : []) {
-    if (status === undefined || status.isPaused || !isAtSameStep(status, before)) break;
-    // This wait must also end in a system whose clock is moved by hand.
-    await sleep(systemClock, pauseMs);
+  for (const pauseMs of STEP_PAUSES_MS) {
+    if (status === undefined || !isWorking(status)) break;
+    await pause(clock, pauseMs);
     status = await look();
   }
   return status ?? undefined;
 }
 
-/** Whether the step or undo that was held may still be in its new attempt. */
-function isAtSameStep({ kind, done, tries, waits }: WorkflowStatus, before: WorkflowStatus): boolean {
-  return (kind === "undoing" || (kind === "running" && done === before.done)) && (tries ?? waits) === undefined;
+/** Waits by the system's clock, but no longer in real time, because a clock that is moved by hand may stand still. */
+async function pause(clock: Clock, ms: number): Promise<void> {
+  const over = new AbortController();
+  await Promise.race([sleep(clock, ms, over.signal), sleep(systemClock, ms, over.signal)]);
+  over.abort("The pause is over");
 }
 
-/** Counts the workflows that are held or paused after a repair, and keeps the first hold of each cause. */
+/** Whether the workflow may be about to end or be held. That includes a failing step, which may have no tries left. */
+function isWorking({ kind, isPaused, retryAt, waits }: WorkflowStatus): boolean {
+  return !isPaused && (kind === "undoing" || (kind === "running" && (retryAt ?? waits) === undefined));
+}
+
+/** Counts the statuses of workflows after a repair, and keeps the first hold of each cause. */
 export class HoldTally {
+  readonly #clock: Clock;
   readonly #firsts: Map<string, RemainingHold> = new Map();
-  #held = 0;
+  readonly #statuses: Map<string, number> = new Map();
   #paused = 0;
   #looks: Promise<unknown> = Promise.resolve();
 
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
   /**
-   * Begins to look at a workflow that has just been repaired, and had the status `before`. A look can take half a
-   * second, so a bulk repair goes on meanwhile.
+   * Begins to look at a workflow that has just been repaired. A look can take half a second, so a bulk repair goes on
+   * meanwhile.
    */
-  look(ref: Ref, before: WorkflowStatus): void {
-    this.#looks = Promise.all([this.#looks, this.#count(ref, before)]);
+  look(ref: Ref): void {
+    this.#looks = Promise.all([this.#looks, this.#count(ref)]);
   }
 
   /** Adds the counts to a line of the response. For the last line, it waits until they are complete. */
   async addTo(line: RepairProgress): Promise<RepairProgress> {
     if (line.isOver) await this.#looks;
+    const held = this.#statuses.get("held");
     return {
       ...line,
-      ...this.#held > 0 && { held: this.#held, holds: [...this.#firsts.values()] },
+      ...this.#statuses.size > 0 && { statuses: Object.fromEntries(this.#statuses) },
+      ...held !== undefined && { held, holds: [...this.#firsts.values()] },
       ...this.#paused > 0 && { paused: this.#paused },
     };
   }
 
-  async #count(ref: Ref, before: WorkflowStatus): Promise<void> {
-    const status = await statusAfterRepair(ref, before);
+  async #count(ref: Ref): Promise<void> {
+    const status = await statusAfterRepair(ref, this.#clock);
+    const name = status?.tries === undefined ? status?.kind ?? "unknown" : "failing";
+    this.#statuses.set(name, (this.#statuses.get(name) ?? 0) + 1);
     if (status?.isPaused) this.#paused++;
     if (status?.kind !== "held") return;
-    this.#held++;
     const error = keepStart(status.error ?? "", ERROR_CHARS_MAX);
     const cause = sharedCauseOf(error);
     if (this.#firsts.has(cause) || this.#firsts.size === REPAIR_ERRORS_MAX) return;

@@ -7,9 +7,10 @@
  * @module
  */
 
-import { internalsOf, type ListedWorkflow } from "../../../src/durable/spi.ts";
+import { hasFailedSince, internalsOf, UNDONE_SINCE } from "../../../src/durable/spi.ts";
 import type { Clock } from "../../../src/spi.ts";
 import {
+  FAILED_EARLIER_MS,
   FAILED_RECENTLY_MS,
   JOB_SURVEY_GAP_MS,
   SLOW_QUEUE_MS,
@@ -22,7 +23,7 @@ import type { NodeReport, ReachedKind } from "./inventory.ts";
 import { within } from "./read_deadline.ts";
 import { groupsOf } from "./trouble_groups.ts";
 
-/** What the newest undone workflows of a kind show. */
+/** What the most recently undone workflows of a kind show. */
 export interface Failures {
   readonly groups: readonly TroubleGroup[];
   readonly undone: UndoneCount;
@@ -40,13 +41,6 @@ interface FailuresRead {
   /** The time for the next read if the nodes report nothing new. */
   staleAt: number;
 }
-
-/**
- * Matches the errors of a step that has used up its tries and of a timeout, also as the cause of another error. The
- * index has only this text to tell them from a cancellation, or from a `Rejection` that the application has thrown.
- */
-const FAILED_FOR_GOOD =
-  /(?:^|: )(?:Step ".*" failed (?:once|\d+ times)|The (?:workflow|call of .*) has timed out after)/;
 
 /** Reads the failures and the queue of each kind, and remembers when they need to be read again. */
 export class JobSurvey {
@@ -105,16 +99,24 @@ export class JobSurvey {
   }
 }
 
-/** The index is ordered by start time, so an old failure is no sign that the rows after it are old too. */
 async function readFailures(kind: ReachedKind): Promise<Failures> {
   const { name, view: { entities } } = kind;
-  const rows = await Array.fromAsync(entities.list(kind, { status: "undone", partial: true, limit: UNDONE_READ_MAX }));
-  const earliestEnd = internalsOf(entities)!.now() - FAILED_RECENTLY_MS;
-  const hasFailed = ({ endedAt = 0, error = "" }: ListedWorkflow) =>
-    endedAt > earliestEnd && FAILED_FOR_GOOD.test(error);
-  const failures = rows.filter(hasFailed).map(({ key, error, startedAt }) => {
-    return { source: "failed" as const, kind: name, key, error: error!, startedAt };
+  const options = { partial: true, limit: UNDONE_READ_MAX, [UNDONE_SINCE]: -Infinity };
+  const rows = await Array.fromAsync(entities.list(kind, options));
+  const now = internalsOf(entities)!.now();
+  const isRecent = ({ endedAt = 0 }: { readonly endedAt?: number | undefined }) => endedAt > now - FAILED_RECENTLY_MS;
+  const failures = rows.filter((row) => hasFailedSince(row, now - FAILED_EARLIER_MS)).map((row) => {
+    const { key, error, startedAt, endedAt } = row;
+    return { source: "failed" as const, kind: name, key, error: error!, startedAt, endedAt };
   });
-  const undone = { kind: name, count: rows.length, isPartial: rows.length === UNDONE_READ_MAX };
-  return { groups: groupsOf(failures), undone };
+  const earlier = failures.filter((failure) => !isRecent(failure));
+  const isPartial = rows.length === UNDONE_READ_MAX;
+  const undone: UndoneCount = {
+    kind: name,
+    count: rows.length,
+    isPartial,
+    ...isPartial && isRecent(rows.at(-1)!) && { missesRecent: true },
+    ...earlier.length > 0 && { earlierFailures: { count: earlier.length, failedSince: earlier.at(-1)!.endedAt! } },
+  };
+  return { groups: groupsOf(failures.filter(isRecent)), undone };
 }

@@ -3,17 +3,18 @@
  * @module
  */
 
+import { sharedCauseOf } from "../../../src/durable/spi.ts";
 import { keepStart } from "../../../src/spi.ts";
 import { CAUSES_OF_KIND_MAX, ERROR_CHARS_MAX } from "../limits.ts";
 import type { TroubleGroup } from "./documents.ts";
-import { sharedCauseOf } from "./filter.ts";
+import { ErrorTally } from "./error_tally.ts";
 import { adviceFor } from "./holds.ts";
 
-/** A workflow or an actor in trouble. Only a workflow that has failed for good has `startedAt`. */
+/** A workflow or an actor in trouble. Only a workflow that has failed for good has the times. */
 export type Troubled =
   & Pick<TroubleGroup, "source" | "kind" | "name" | "error">
   & TroubleGroup["some"][number]
-  & { readonly startedAt?: number };
+  & { readonly startedAt?: number; readonly endedAt?: number | undefined };
 
 /** How many members of a group are listed by key. */
 export const NAMED_MAX = 5;
@@ -33,6 +34,9 @@ function groupOf(troubles: readonly Troubled[], cause: string | undefined): Trou
   const { source, kind, name, error } = troubles[0]!;
   const some = troubles.slice(0, NAMED_MAX).map(({ key, id }) => ({ key, id }));
   const starts = troubles.flatMap(({ startedAt }) => startedAt ?? []);
+  const ends = troubles.flatMap(({ endedAt }) => endedAt ?? []);
+  const tally = new ErrorTally();
+  for (const trouble of troubles) tally.add(trouble.error);
   return {
     source,
     kind,
@@ -41,7 +45,8 @@ function groupOf(troubles: readonly Troubled[], cause: string | undefined): Trou
     cause,
     count: troubles.length,
     some,
-    ...starts.length > 0 && { since: Math.min(...starts) },
+    ...tally.result,
+    ...starts.length > 0 && { since: Math.min(...starts), failedSince: Math.min(...ends) },
     ...source === "held" && cause !== undefined && { advice: adviceFor(error) },
   };
 }

@@ -20,6 +20,8 @@ export type ErrorCode =
   | "input-refused"
   /** The output of a workflow cannot be read, because the workflow was deleted. */
   | "workflow-deleted"
+  /** A repair has changed nothing, because the workflow does not meet the repair's condition. */
+  | "condition-unmet"
   /** A step was no longer needed, and never ran. */
   | "step-not-begun"
   /** A queue with `busy: "skip"` has skipped the workflow. */

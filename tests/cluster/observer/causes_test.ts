@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
-import { causeOf, Causes } from "../../../cluster/observer/causes.ts";
+import { Causes } from "../../../cluster/observer/causes.ts";
 import { CAUSES_MAX } from "../../../cluster/observer/limits.ts";
+import { causeOf } from "../../../src/spi.ts";
 import { observe, stateOf } from "../../support/observer.ts";
 import { act, Stage } from "../../support/scripted.ts";
 
@@ -33,6 +34,8 @@ Deno.test("causeOf() keeps error codes and masks ids that resemble them", () => 
     "HTTP/1.1 503 at 10:15": "HTTP/#.# 503 at #:#",
     "429 Too Many Requests": "429 Too Many Requests",
     "status: 401, error: invalid_grant": "status: 401, error: invalid_grant",
+    "The service has answered with 422": "The service has answered with 422",
+    "Cannot send to zoë.o'neil+shop@example.com: HTTP 503": "Cannot send to #: HTTP 503",
     "SQLSTATE 40P01 in tx-17": "SQLSTATE 40P01 in #",
     "error 4711, code 404-a, zip code 50667": "error #, code #, zip code #",
   };

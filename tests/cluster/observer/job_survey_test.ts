@@ -2,7 +2,12 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
-import { FAILED_RECENTLY_MS, SLOW_QUEUE_MS, UNDONE_READ_MAX } from "../../../cluster/observer/limits.ts";
+import {
+  FAILED_EARLIER_MS,
+  FAILED_RECENTLY_MS,
+  SLOW_QUEUE_MS,
+  UNDONE_READ_MAX,
+} from "../../../cluster/observer/limits.ts";
 import { observer } from "../../../cluster/observer/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { ActorSystem, Rejection } from "../../../mod.ts";
@@ -109,6 +114,51 @@ Deno.test("the rerun of a group leaves out old failures with the same error", as
   assertEquals(provider.sent.sort(), ["2", "3"]);
 });
 
+Deno.test("failures that are too old for their group are mentioned for a day, and failedSince selects them", async () => {
+  const { sim, start, provider } = setUp();
+  const { run, read, post, failures } = await start("a");
+  await run("plain", "1", "2");
+  await sim.advance(FAILED_RECENTLY_MS);
+  await run("plain", "3");
+  const earlier = async () => (await read("troubles.json")).undone[0].earlierFailures;
+  const [{ cause, failedSince }] = (await read("troubles.json")).recentFailures;
+  provider.isDown = false;
+  await post({ action: "rerun", kind: "mail", filter: { cause, failedSince: new Date(failedSince) }, count: 1 });
+  assertEquals([await failures(), provider.sent, (await earlier()).count], [[], ["3"], 2]);
+  const list = `workflows.json?kind=mail&limit=1&failedSince=${new Date((await earlier()).failedSince).toISOString()}`;
+  const page = await read(list);
+  const next = await read(`${list}&after=${page.next}`);
+  assertEquals([page.workflows[0].key, next.workflows[0].key, next.next], ["2", "1", undefined]);
+  await sim.advance(FAILED_EARLIER_MS);
+  assertEquals(await earlier(), undefined);
+});
+
+Deno.test("a failure is no longer listed once a fork has taken over its work", async () => {
+  const memory = new MemoryStore();
+  const { start, provider } = setUp(memory);
+  const { run, post, failures } = await start("a");
+  await run("plain", "1", "2");
+  provider.isDown = false;
+  await post({ action: "fork", kind: "mail", key: "1", to: "1b" });
+  assertEquals(await failures(), [`1 ${OUTAGE}`]);
+  const rows = await engineOf(memory).findUndone({ kind: "mail", before: { endedAt: 1e15, stream: "" }, limit: 9 });
+  assertEquals(rows.map(({ tags }) => tags).sort(), ['["forked"]', "[]"], "The tag is stored");
+});
+
+Deno.test("a failure is listed behind any number of workflows that started later and ended earlier", async () => {
+  const memory = new MemoryStore();
+  const { sim, start } = setUp(memory);
+  const row = { status: "undone", version: "0", added: 0, tags: "[]" } as const;
+  const cancelled = { ...row, startedAt: -2 * FAILED_RECENTLY_MS, endedAt: -FAILED_RECENTLY_MS, text: '"cancelled"' };
+  const failed = { ...row, startedAt: -FAILED_EARLIER_MS, endedAt: 1, text: JSON.stringify('Step "a" failed once') };
+  const rows = Array.from({ length: UNDONE_READ_MAX }, (_, n) => turn(`mail/${n}`, { run: cancelled }));
+  await (await Writer.of(engineOf(memory))).write(...rows, turn("mail/old", { run: failed }));
+  const { read, failures } = await start("a");
+  await sim.advance(1_000);
+  assertEquals(await failures(), ['1 Step "a" failed once']);
+  assertEquals((await read("troubles.json")).undone, [{ kind: "mail", count: UNDONE_READ_MAX, isPartial: true }]);
+});
+
 Deno.test("failures are listed after their node has died, and until they are rerun through another node", async () => {
   const { sim, start, provider } = setUp();
   const [a, b] = [await start("a", true), await start("b", true)];
@@ -129,7 +179,7 @@ Deno.test("failures are listed after their node has died, and until they are rer
 Deno.test("failures stay listed while the store is too slow to search for more", async () => {
   let isSlow = false;
   const { sim, start } = setUp(interceptedStore(new MemoryStore(), {
-    call: (call, method) => method === "findRuns" && isSlow ? new Promise(() => {}) : call(),
+    call: (call, method) => method === "findUndone" && isSlow ? new Promise(() => {}) : call(),
   }));
   const { run, failures } = await start("a");
   await run("plain", "1");

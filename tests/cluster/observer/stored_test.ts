@@ -337,7 +337,7 @@ Deno.test("an invalid observer request is refused with its reason, and changes n
     [{ ...cancel, action: "fork", key: "2", to: "3" }, /404 .*has not started/],
     [{ ...cancel, filter: { error: "" }, count: 1 }, /400 .*would match any error/],
     [{ ...cancel, action: "skip", key: "1", step: "charge" }, /400 .*result.*isVoid/],
-    [{ ...cancel, action: "skip", key: "1", step: "charge", isVoid: true }, /409 .*not stuck at that step/],
+    [{ ...cancel, action: "skip", key: "1", step: "charge", isVoid: true }, /409 .*has not reached a step/],
     [{ ...cancel, action: "delete", key: "1" }, /409 /],
     [{ ...cancel, key: "1", reason: "x".repeat(3e6) }, /413 /],
   ] as const;

@@ -5,11 +5,12 @@
  * @module
  */
 
-/** @import { SlowQueue, StoredKinds, TroubleGroup, TroublesDocument } from "../../stored/documents.ts" */
+/** @import { SlowQueue, StoredKinds, TroubleGroup, TroublesDocument, UndoneCount } from "../../stored/documents.ts" */
 
 import { addressOf, queryOf } from "./address.js";
 import { html } from "./dom.js";
-import { count, span } from "./format.js";
+import { drawErrorCounts } from "./error_counts.js";
+import { count, plural, span } from "./format.js";
 import { badge, box, errorLines, keyed, linkTo, present, readOnlyNote } from "./parts.js";
 import { deliveryButtons, rerunButton, workflowButton } from "./repairs.js";
 
@@ -52,22 +53,26 @@ function sumOf(problems) {
 export function drawAttention(troubles, known) {
   const { groups, recentFailures, slowQueues, undone, gaps } = troubles;
   const total = attentionCount(troubles);
+  const unlisted = undone.flatMap((one) => present([earlierNote(one, known), unsearchedNote(one)]));
   if (total === 0 && gaps.length === 0) {
-    return [
+    return present([
       box(
         "header",
-        "panel-head all-clear",
-        html("h2", { id: "attention-title" }, "All clear"),
+        unlisted.length === 0 ? "panel-head all-clear" : "panel-head",
+        html("h2", { id: "attention-title" }, unlisted.length === 0 ? "All clear" : "No new trouble found"),
         box("p", "note", "nothing is held or failing now"),
       ),
-    ];
+      unlisted.length > 0 && box("footer", "", ...unlisted),
+    ]);
   }
   const problems = [
     ...[...groups, ...recentFailures].map((group) => {
       const { source, kind, name, cause, count } = group;
       const hasNoLinks = source === "unhosted" || source === "inbox" ||
         (source === "failed" && group.some.length === 0);
-      const row = hasNoLinks ? drawWithoutLinks(group) : drawGroup(group, known);
+      const row = hasNoLinks
+        ? drawWithoutLinks(group)
+        : drawGroup(group, known, undone.find((one) => one.kind === kind));
       return { count, status: STATUSES[source], row: keyed(`${source} ${kind} ${name} ${cause}`, row) };
     }),
     ...slowQueues.map((queue) => ({ count: queue.waiting, status: "waiting", row: drawSlowQueue(queue) })),
@@ -84,17 +89,38 @@ export function drawAttention(troubles, known) {
   );
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
   const rows = problems.map(({ row }) => row);
-  const unsearched = undone.filter(({ kind, isPartial }) =>
-    isPartial && recentFailures.some((one) => one.kind === kind)
-  )
-    .map((one) => `Only the newest ${count(one.count)} undone workflows of ${one.kind} were searched for failures`);
   const notes = [
-    ...[...gaps, ...unsearched].map((gap) => box("p", "soft", `${gap}.`)),
+    ...gaps.map((gap) => box("p", "soft", `${gap}.`)),
+    ...unlisted,
     total > 0 && readOnlyNote(known),
     recentFailures.length > 0 && !known.admin &&
     box("p", "soft", "To rerun failed workflows, pass ", box("code", "", "admin: true"), " to the observer."),
   ];
   return present([head, box("ul", "", ...rows), present(notes).length > 0 && box("footer", "", ...notes)]);
+}
+
+/**
+ * Mentions the failures that are too old for the list, and leads to all failures since the first of them.
+ * @param {UndoneCount} undone
+ * @param {StoredKinds} known
+ */
+function earlierNote({ kind, earlierFailures }, { control, data }) {
+  if (earlierFailures === undefined) return false;
+  const href = addressOf("workflows", { kind, status: "undone", failedSince: isoOf(earlierFailures.failedSince) });
+  const text = `Not included: ${plural(earlierFailures.count, "workflow")} of ${kind} that failed for good more ` +
+    "than an hour ago. ";
+  return box("p", "", text, (control || data) && html("a", { href }, "Show the last day's failures"));
+}
+
+/** @param {UndoneCount} undone */
+function unsearchedNote({ kind, count: searched, missesRecent }) {
+  const text = `Only the last ${count(searched)} undone workflows of ${kind} were searched for failures.`;
+  return missesRecent === true && box("p", "soft", text);
+}
+
+/** @param {number | undefined} time */
+function isoOf(time) {
+  return time === undefined ? undefined : new Date(time).toISOString();
 }
 
 /** @param {SlowQueue} queue */
@@ -126,15 +152,15 @@ function drawWithoutLinks({ source, kind, error, some, count: total }) {
 /**
  * @param {TroubleGroup} group
  * @param {StoredKinds} known
+ * @param {UndoneCount | undefined} undone
  */
-function drawGroup(group, known) {
+function drawGroup(group, known, undone) {
   const { control, data, admin } = known;
   const { source, kind, name = "", error, cause, some, parent, advice } = group;
   const { key = "", id } = some[0] ?? {};
   const isWorkflow = source in FILTERS;
   const view = isWorkflow ? "workflow" : "actor";
-  const since = group.since === undefined ? undefined : new Date(group.since).toISOString();
-  const filter = queryOf({ kind, cause, since }, new URLSearchParams(FILTERS[source]));
+  const filter = queryOf({ kind, cause, failedSince: isoOf(group.failedSince) }, new URLSearchParams(FILTERS[source]));
   const isMany = group.count > 1;
   const href = isMany && isWorkflow && (control || data)
     ? addressOf("workflows", {}, filter)
@@ -163,6 +189,10 @@ function drawGroup(group, known) {
     ...canRetryAll ? [workflowButton("retry", target)] : [],
     ...isOneDelivery ? deliveryButtons({ kind, key, id, source, name, error }, { data }) : [],
   ];
+  /** @param {{ errorId: string }} one */
+  const linkToError = ({ errorId }) =>
+    isWorkflow && (control || data) && html("a", { href: addressOf("workflows", { errorId }, filter) }, "Only these");
+  const errors = (group.distinctErrors ?? 1) > 1 ? drawErrorCounts(group, linkToError) : errorLines(error);
   return box(
     "li",
     "",
@@ -180,12 +210,13 @@ function drawGroup(group, known) {
       others,
       origin,
     ),
-    advice?.needsOtherCode ? box("div", "why", errorLines(error), box("p", "soft", advice.remedy)) : errorLines(error),
+    advice?.needsOtherCode ? box("div", "why", errors, box("p", "soft", advice.remedy)) : errors,
     box(
       "div",
       "actions",
       ...control ? buttons : [],
-      admin && source === "failed" && cause !== undefined && rerunButton(target, known),
+      admin && source === "failed" && cause !== undefined &&
+        rerunButton(target, known, { note: isMany && undone && earlierNote(undone, known) }),
       html("a", { href, class: "open", "aria-label": `Open ${who}` }, "Open"),
     ),
   );

@@ -4,10 +4,12 @@
  * @module
  */
 
-/** @import { RepairProgress } from "../../stored/documents.ts" */
+/** @import { DistinctErrors, RepairProgress } from "../../stored/documents.ts" */
 /** @import { Part } from "./parts.js" */
 
+import { queryOf } from "./address.js";
 import { byId, html, setText, show } from "./dom.js";
+import { drawErrorCounts } from "./error_counts.js";
 import { count, plural } from "./format.js";
 import { actionButton, box, errorBlock, present } from "./parts.js";
 import { problemOf, readRoute, sendRepair } from "./requests.js";
@@ -49,12 +51,15 @@ class RepairDialog {
   #stop = new AbortController();
   #dialog = html("dialog", { class: "repair", "aria-labelledby": "repair-title" });
   #form = html("form");
+  #title = html("h2", { id: "repair-title" });
   #effect = html("p");
   #fields = html("fieldset");
   #status = html("div", { role: "status", class: "repair-status" });
   #back = actionButton("Back", () => this.#isRunning ? this.#stop.abort() : this.#dialog.close());
   #confirm;
   #isRunning = false;
+  /** The repair's filter, which the operator can narrow to one error. @type {URLSearchParams | undefined} */
+  #filter;
   /** How many workflows match the filter. @type {number | undefined} */
   #count;
   /** Workflows that start after the count are not among those that were confirmed. @type {number | undefined} */
@@ -66,10 +71,10 @@ class RepairDialog {
     const { verb, subject, effect, warning, fields = [], isFinal } = repair;
     this.#confirm = box("button", isFinal ? "danger" : "primary", repair.confirm ?? verb);
     this.#fields.append(...present([warning !== undefined && box("p", "reason warn", warning), ...fields]));
-    const title = html("h2", { id: "repair-title" }, `${verb} `, html("bdi", {}, subject), "?");
+    this.#title.append(`${verb} `, html("bdi", {}, subject), "?");
     const buttons = box("div", "actions", this.#back, this.#confirm);
     this.#effect.append(repair.filter === undefined ? effect : `For each of them: ${effect}`);
-    this.#form.append(title, this.#effect, this.#fields, this.#status, buttons);
+    this.#form.append(this.#title, this.#effect, this.#fields, this.#status, buttons);
     this.#dialog.append(this.#form);
   }
 
@@ -79,6 +84,12 @@ class RepairDialog {
       this.#run();
     });
     addEventListener("hashchange", () => this.#isRunning || this.#dialog.close(), { signal: this.#stop.signal });
+    // Escape stops a running repair, and leaves the dialog open to say how far the repair has got.
+    this.#dialog.addEventListener("cancel", (event) => {
+      if (!this.#isRunning) return;
+      event.preventDefault();
+      this.#stop.abort();
+    });
     this.#dialog.addEventListener("close", () => {
       this.#stop.abort();
       this.#dialog.remove();
@@ -93,15 +104,17 @@ class RepairDialog {
    * @param {Node[]} problems Why it is counted again.
    */
   async #countMatches(filter, ...problems) {
+    this.#filter = filter;
     this.#confirm.disabled = true;
     this.#status.replaceChildren("Counting…");
     try {
-      const { count: matches, at, untagged = 0 } = await readRoute("count", filter);
+      const { count: matches, at, untagged = 0, ...errors } = await readRoute("count", filter);
       [this.#count, this.#countedAt] = [matches, at];
       this.#status.replaceChildren(
         ...problems,
         html("strong", {}, `${plural(matches, "workflow matches", "workflows match")}.`),
         untagged === 0 ? "" : ` Not included: ${plural(untagged, "workflow")} with no tags yet, such as queued ones.`,
+        this.#drawErrors(filter, errors),
       );
       setText(this.#confirm, `${this.#repair.verb} ${plural(matches, "workflow")}`);
       this.#confirm.disabled = matches === 0;
@@ -110,8 +123,23 @@ class RepairDialog {
     }
   }
 
+  /**
+   * @param {URLSearchParams} filter
+   * @param {Partial<DistinctErrors>} errors
+   */
+  #drawErrors(filter, errors) {
+    const { filter: whole = filter } = this.#repair;
+    if (!errors.distinctErrors) return "";
+    return drawErrorCounts(errors, ({ errorId }) => {
+      if (filter !== whole) return actionButton("All errors", () => this.#countMatches(whole));
+      const narrowed = queryOf({ errorId }, filter);
+      return errors.distinctErrors !== 1 && actionButton("Only these", () => this.#countMatches(narrowed));
+    });
+  }
+
   #body() {
-    const { body, filter, request } = this.#repair;
+    const { body, request } = this.#repair;
+    const filter = this.#filter;
     const typed = [...new FormData(this.#form)].filter(([, value]) => value !== "");
     if (request !== undefined) return { ...body, ...request(Object.fromEntries(typed.map(([k, v]) => [k, `${v}`]))) };
     const fields = typed.map((
@@ -130,12 +158,13 @@ class RepairDialog {
     try {
       const body = this.#body();
       this.#setRunning(true);
+      if (this.#filter !== undefined) this.#status.replaceChildren("Starting…");
       for await (progress of sendRepair(body, this.#stop.signal)) this.#showProgress(progress);
       if (!progress?.isOver) throw new Error("The connection was lost before the action finished.");
       if (this.#repair.filter === undefined && !progress.held) this.#succeed(body, progress);
     } catch (error) {
       const problem = this.#stop.signal.aborted
-        ? "Stopped. Changes that were in progress may still take effect."
+        ? `Stopped${this.#shareOf(progress)}. Changes that were in progress may still take effect.`
         : problemOf(error);
       if (progress === undefined) this.#status.replaceChildren();
       this.#status.append(errorBlock({ error: problem }));
@@ -144,15 +173,22 @@ class RepairDialog {
     REPAIRS.dispatchEvent(new Event("repaired"));
     if (progress === undefined && !this.#stop.signal.aborted) {
       // It was refused, perhaps because more workflows match by now.
-      if (this.#repair.filter !== undefined) await this.#countMatches(this.#repair.filter, ...this.#status.children);
+      if (this.#filter !== undefined) await this.#countMatches(this.#filter, ...this.#status.children);
       return;
     }
-    setText(byId("repair-title"), `${this.#repair.verb}: ${outcomeOf(progress)}`);
+    setText(this.#title, `${this.#repair.verb}: ${outcomeOf(progress)}`);
     show(this.#effect, false);
     show(this.#fields, false);
     show(this.#confirm, false);
     setText(this.#back, "Close");
     this.#back.focus();
+  }
+
+  /** How many of several workflows were handled. @param {RepairProgress | undefined} progress */
+  #shareOf(progress) {
+    if (this.#count === undefined) return "";
+    const { changed = 0, unchanged = 0, failed = 0, total = this.#count } = progress ?? {};
+    return `, ${count(changed + unchanged + failed)} of ${count(total)}`;
   }
 
   /** @param {boolean} isRunning */
@@ -162,23 +198,27 @@ class RepairDialog {
   }
 
   /** @param {RepairProgress} progress */
-  #showProgress({ total, changed, unchanged, failed, errors, isOver, held = 0, paused = 0, holds = [] }) {
+  #showProgress(
+    { total, changed, unchanged, failed, errors, isOver, held = 0, paused = 0, holds = [], statuses = {} },
+  ) {
     const remedies = holds.map(({ key, error, remedy }) =>
       box("div", "hold", errorBlock({ error: `${key}: ${error}` }), box("p", "", remedy))
     );
-    // "Still held" alone would suggest that the cancel has had no effect.
+    // "Held" alone would suggest that the cancel has had no effect.
     if (held > 0 && this.#repair.body["action"] === "cancel") remedies.unshift(box("p", "", UNDONE_AFTER_REPAIR));
     if (this.#repair.filter === undefined) return this.#status.replaceChildren(...remedies);
+    const now = Object.entries(statuses).map(([status, n]) => `${count(n)} ${status}`);
     const handled = changed + unchanged + failed;
     const counts = [
       (changed > held || held === 0) && `${count(changed - held)} changed`,
-      held > 0 && `${count(held)} still held`,
+      held > 0 && `${count(held)} held`,
       unchanged > 0 && `${count(unchanged)} unchanged, because the action does not apply to them`,
       failed > 0 && `${count(failed)} failed`,
     ];
     this.#status.replaceChildren(
       html("progress", { max: `${total}`, value: `${handled}`, "aria-label": "Progress" }),
       html("p", {}, `${isOver ? "Finished" : `${count(handled)} of ${count(total)}`}: ${present(counts).join(", ")}.`),
+      now.length === 0 ? "" : html("p", {}, `Status now: ${now.join(", ")}.`),
       paused === 0 ? "" : html("p", {}, `${plural(paused, "workflow is", "workflows are")} paused. ${UNTIL_RESUMED}`),
       ...remedies,
       ...errors.map(({ key, error }) => errorBlock({ error: `${key}: ${error}` })),
@@ -193,6 +233,8 @@ class RepairDialog {
     const { verb, subject, news, done } = this.#repair;
     this.#dialog.close();
     const toast = box("p", "toast", news?.(body, result) ?? `Done: ${verb.toLowerCase()} ${subject}`);
+    const [status] = Object.keys(result.statuses ?? {});
+    if (status !== undefined) toast.append(`. Status now: ${status}`);
     if (result.paused) toast.append(`. The workflow is paused. ${UNTIL_RESUMED}`);
     byId("toasts").append(toast);
     setTimeout(() => toast.remove(), TOAST_MS);
@@ -203,7 +245,7 @@ class RepairDialog {
 /** How a repair has ended, for the title of its dialog. @param {RepairProgress | undefined} progress */
 function outcomeOf(progress) {
   if (!progress?.isOver) return "stopped";
-  return progress.held ? `${plural(progress.held, "workflow is", "workflows are")} still held` : "finished";
+  return progress.held ? `${plural(progress.held, "workflow is", "workflows are")} held` : "finished";
 }
 
 /**

@@ -28,6 +28,9 @@ export const FILTER_FLAGS: Readonly<Record<"isPaused" | "isFailing", FilterFlag>
   isFailing: { tag: "failing", statuses: ["running", "undoing"] },
 };
 
+/** The stored tag of a workflow that has a fork. */
+const FORKED_TAG = "forked";
+
 /** Separates the errors in the text of a failing workflow's row. It is stored, and is displayed as a line break. */
 const ERROR_SEPARATOR = "\u2029";
 
@@ -37,7 +40,7 @@ export function tagOf(name: string, value: string): string {
 }
 
 /** The history fields that determine a `run` row, besides the status. They are immutable, so `===` finds changes. */
-export type RunRowInputs = Pick<HistoryView, "version" | "failure" | "tags"> & {
+export type RunRowInputs = Pick<HistoryView, "version" | "failure" | "tags" | "forks"> & {
   readonly held: Hold | undefined;
   readonly isPaused: boolean;
   readonly errors: string | undefined;
@@ -45,11 +48,12 @@ export type RunRowInputs = Pick<HistoryView, "version" | "failure" | "tags"> & {
 
 /** Captures the history fields that determine the workflow's `run` row. */
 export function runRowInputsOf(history: HistoryView): RunRowInputs {
-  const { version, failure, tags } = history;
+  const { version, failure, tags, forks } = history;
   return {
     version,
     failure,
     tags,
+    forks,
     held: holdOf(history),
     isPaused: isPaused(history),
     errors: failingErrorsOf(history),
@@ -59,7 +63,7 @@ export function runRowInputsOf(history: HistoryView): RunRowInputs {
 /** Whether the history `b` still has the field values captured in `a`. */
 export function hasSameRowInputs(a: RunRowInputs, b: HistoryView): boolean {
   return a.version === b.version && a.held === holdOf(b) && a.failure === b.failure && a.isPaused === isPaused(b) &&
-    a.tags === b.tags && a.errors === failingErrorsOf(b);
+    a.tags === b.tags && a.forks === b.forks && a.errors === failingErrorsOf(b);
 }
 
 /** The different errors of the steps that are failing, as one text that begins with the latest. */
@@ -69,9 +73,22 @@ function failingErrorsOf({ failure, tries, open }: HistoryView): string | undefi
   for (const { error } of open.length > RUN_ERRORS_PENDING_MAX ? [] : Object.values(tries ?? {})) {
     if (error !== undefined && errors.add(error).size === RUN_ERRORS_MAX) break;
   }
-  return Array.from(errors, (one) => one.slice(0, RUN_ERROR_LENGTH_MAX).replaceAll(ERROR_SEPARATOR, "\n")).join(
-    ERROR_SEPARATOR,
-  );
+  return Array.from(errors, listedErrorOf).join(ERROR_SEPARATOR);
+}
+
+/** An error as the row of a failing workflow has it. */
+export function listedErrorOf(error: string): string {
+  return error.slice(0, RUN_ERROR_LENGTH_MAX).replaceAll(ERROR_SEPARATOR, "\n");
+}
+
+/** The errors of which a workflow's row has the beginnings. */
+export function wholeErrorsOf(history: HistoryView): string[] {
+  const held = holdOf(history);
+  const status = statusKindOf(history, held);
+  if (status === "held") return [held!.error];
+  if (status === "undone") return [textOfRejection(outcomeOf(history)!.refusal!)];
+  if (status === "done" || history.failure === undefined) return [];
+  return [history.failure.error, ...Object.values(history.tries ?? {}).flatMap(({ error }) => error ?? [])];
 }
 
 /** The row of a workflow that has started. `before` is its status before the turn. */
@@ -89,6 +106,7 @@ export function runRowOf(history: HistoryView, before: WorkflowStatus["kind"]): 
   const tags = Object.entries(history.tags ?? {}).map(([name, value]) => tagOf(name, value));
   if (isPaused(history)) tags.push(FILTER_FLAGS.isPaused.tag);
   if (failure !== undefined) tags.push(FILTER_FLAGS.isFailing.tag);
+  if (history.forks?.some(({ state }) => state === "made")) tags.push(FORKED_TAG);
   return {
     status,
     version: JSON.stringify(version),
@@ -104,11 +122,12 @@ export function runRowOf(history: HistoryView, before: WorkflowStatus["kind"]): 
  * Parses a row's tags and flags. A format 2 node may change a row's status without removing its flags, so a flag is
  * ignored if it cannot apply to that status.
  */
-export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | keyof typeof FILTER_FLAGS> {
+export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | "isForked" | keyof typeof FILTER_FLAGS> {
   const all: readonly string[] = JSON.parse(row.tags);
   const has = ({ tag, statuses }: FilterFlag): boolean => all.includes(tag) && statuses.includes(row.status);
   const tags = Object.fromEntries(all.filter((tag) => tag.startsWith("[")).map((tag) => JSON.parse(tag)));
-  return { tags, isPaused: has(FILTER_FLAGS.isPaused), isFailing: has(FILTER_FLAGS.isFailing) };
+  const labels = { tags, isPaused: has(FILTER_FLAGS.isPaused), isFailing: has(FILTER_FLAGS.isFailing) };
+  return all.includes(FORKED_TAG) ? { ...labels, isForked: true } : labels;
 }
 
 export function errorsOf({ status, text }: FoundRun): Pick<ListedWorkflow, "error" | "otherErrors"> {

@@ -14,7 +14,19 @@ import {
 } from "../../../../src/durable/mod.ts";
 import { until } from "../../../support/patience.ts";
 import { needs } from "../../../support/permissions.ts";
-import { fails, HOSTILE, json, ok, openShop, Orders, serve, type Shop, tempFolder, withEnv } from "../support.ts";
+import {
+  fails,
+  HOSTILE,
+  json,
+  ok,
+  openShop,
+  Orders,
+  type Ran,
+  serve,
+  type Shop,
+  tempFolder,
+  withEnv,
+} from "../support.ts";
 
 needs("net", "read", "write");
 
@@ -55,6 +67,12 @@ async function startOrders(shop: Shop, does: string, status: string, keys: reado
   }
 }
 
+/** The output of a repair that leaves its workflow held, and so must fail. */
+async function held(running: Promise<Ran>): Promise<string> {
+  await fails(running, /After the \w+, it is held/);
+  return (await running).out;
+}
+
 Deno.test("retry and cancel say that a workflow whose history does not match is held, and name the remedy", async () => {
   await using shop = await openShop();
   const { cinema } = shop;
@@ -62,8 +80,8 @@ Deno.test("retry and cancel say that a workflow whose history does not match is 
   await parcels.start("1", "2");
   parcels.firstStep = "wrap";
   const mismatch = /its code asks for "wrap".*\n.*Deploy the code that the workflow started with/;
-  for (const key of "12") assertMatch(await ok(cinema(`retry parcel ${key}`)), mismatch);
-  assertMatch(await ok(cinema("retry parcel 1")), /^Retried "parcel\/1", but it is held again: /);
+  for (const key of "12") assertMatch(await held(cinema(`retry parcel ${key}`)), mismatch);
+  assertMatch(await held(cinema("retry parcel 1")), /^Retried "parcel\/1", but it is held again: /);
   assertMatch(await ok(cinema("show parcel 1")), /Remedy +The deployed code does not match/);
   assertEquals((await json(cinema("show parcel 1 --json")))[0].advice.needsOtherCode, true);
 
@@ -72,21 +90,26 @@ Deno.test("retry and cancel say that a workflow whose history does not match is 
   assertMatch(all.err, /^2 workflows match\.\nFor 2 of them: The deployed code does not match/);
   assertEquals(all.err.match(/is held: its code asks/g)?.length, 1);
 
-  assertMatch(await ok(cinema("cancel parcel 1")), /^Cancelled "parcel\/1", but it is held, so its undos cannot/);
-  const [{ outcome, held }] = await json(cinema("cancel parcel 1 --json"));
-  assertEquals([outcome, held.needsOtherCode, parcels.undone], ["cancelled", true, []]);
+  assertMatch(await held(cinema("cancel parcel 1")), /^Cancelled "parcel\/1", but it is held, so its undos cannot/);
+  const { outcome, held: hold } = JSON.parse(await held(cinema("cancel parcel 1 --json")));
+  assertEquals([outcome, hold.needsOtherCode, parcels.undone], ["cancelled", true, []]);
 
   parcels.firstStep = "pack";
   assertEquals(await ok(cinema("retry parcel --status held --yes")), "2 changed, 0 unchanged, 0 failed\n");
   await parcels.ref("1").result().catch(String);
-  assertEquals(await json(cinema("cancel parcel 2 --json")), [{ kind: "parcel", key: "2", outcome: "cancelled" }]);
+  assertEquals(await json(cinema("cancel parcel 2 --json")), [{
+    kind: "parcel",
+    key: "2",
+    outcome: "cancelled",
+    status: "undone",
+  }]);
 });
 
 Deno.test("retry says that faulty code or a rejected undo holds a workflow again, and skip --undo ends it", async () => {
   await using shop = await openShop();
   const { cinema } = shop;
   await startOrders(shop, "hold", "held", ["1"]);
-  assertMatch(await ok(cinema("retry order 1")), /held again: .*A bug \\u001b.*\nFix the workflow's code/);
+  assertMatch(await held(cinema("retry order 1")), /held again: .*A bug \\u001b.*\nFix the workflow's code/);
   await ok(cinema("pause order 1"));
   assertMatch((await cinema("retry order 1")).err, /"order\/1" is paused, so no step or undo starts/);
   assertMatch((await cinema("cancel order --paused --yes")).err, /1 of them are paused/);
@@ -94,13 +117,15 @@ Deno.test("retry says that faulty code or a rejected undo holds a workflow again
   const parcels = hostParcels(shop);
   await parcels.start("1");
   parcels.rejectsUndo = true;
-  await parcels.ref("1").cancel();
-  await until(async () => (await parcels.ref("1").status()).kind === "held");
-  assertMatch(await ok(cinema("retry parcel 1")), /held again: .*Already shipped\n.*by hand and skip it/);
-  await fails(cinema("skip parcel 1 --step pack --no-result"), /Pass --undo if you mean the undo/);
+  assertMatch(await held(cinema("cancel parcel 1")), /but it is held.*Already shipped\n.*by hand and skip it/);
+  assertMatch(await held(cinema("retry parcel 1")), /held again: .*Already shipped\n.*by hand and skip it/);
+  await fails(
+    cinema("skip parcel 1 --step pack --no-result"),
+    /at the undo of "pack". Skip the undo instead, with --undo/,
+  );
   for (const format of ["", " --json"]) {
     const { out, err } = await cinema(`skip parcel --status held --step pack --no-result --yes${format}`);
-    assertStringIncludes(out + err, "Pass --undo if you mean the undo");
+    assertStringIncludes(out + err, "Skip the undo instead, with --undo");
   }
   assertEquals(await ok(cinema("skip parcel 1 --step pack --undo")), 'Skipped the undo of the step of "parcel/1"\n');
   await parcels.ref("1").result().catch(String);
@@ -122,7 +147,12 @@ Deno.test("skip, pause, resume, terminate, fork and delete change one workflow",
   assertEquals(await ok(cinema("pause mail 1")), 'Paused "mail/1"\n');
   await fails(cinema("pause mail 1"), /already paused/);
   await ok(cinema('skip mail 1 --step send --result {"id":7}'));
-  assertEquals(await json(cinema("resume mail 1 --json")), [{ kind: "mail", key: "1", outcome: "resumed" }]);
+  assertEquals(await json(cinema("resume mail 1 --json")), [{
+    kind: "mail",
+    key: "1",
+    outcome: "resumed",
+    status: "done",
+  }]);
   assertEquals(await entities.at(Mails, "1").result() as unknown, { id: 7 });
 
   await fails(cinema("delete mail 2"), /not ended/);
@@ -135,6 +165,45 @@ Deno.test("skip, pause, resume, terminate, fork and delete change one workflow",
   await fails(cinema("delete mail 1"), /has not started, or was deleted/);
   await fails(cinema("terminate account ada"), /it is an actor/);
   await fails(cinema("drop mail 2 --id x"), /it is a workflow/);
+});
+
+Deno.test("a bulk wake with --sleep ends only that sleep, and is safe to repeat", async () => {
+  await using shop = await openShop();
+  const entities = shop.entities as Entities;
+  const Naps = workflow("nap", async (_: void, { sleep }) => {
+    await sleep(HOUR);
+    await sleep(HOUR);
+  });
+  entities.host(Naps);
+  await entities.at(Naps, "1").start();
+  const wake = () => shop.cinema("wake nap --status running --sleep sleep --yes");
+  assertEquals(await ok(wake()), "1 changed, 0 unchanged, 0 failed\n");
+  assertEquals(await ok(wake()), "0 changed, 1 unchanged, 0 failed\n");
+  await fails(shop.cinema("wake nap 1 sleep --sleep delay"), /--sleep/, 2);
+});
+
+Deno.test("--error finds text at the end of a long error, in a service and in a file, and lists the errors", async () => {
+  await using folder = await tempFolder();
+  const path = `${folder.path}/shop.db`;
+  {
+    await using shop = await openShop(path);
+    const entities = shop.entities as Entities;
+    const Mails = workflow("mail", (code: string, { key, step }) => {
+      return step("send", () => Promise.reject(new Error(`${key} ${"Dear customer, ".repeat(80)}${code}`)), {
+        tries: 1,
+      });
+    });
+    entities.host(Mails);
+    for (const [key, code] of Object.entries({ a: "quota", b: "quota", c: "spam" })) {
+      await entities.at(Mails, key).start(code);
+      await entities.at(Mails, key).result().catch(String);
+    }
+    const { out, err } = await shop.cinema("rerun mail --error QUOTA --yes");
+    assertEquals(out, "2 changed, 0 unchanged, 0 failed\n");
+    assertMatch(err, /^2 workflows match.\n( {2}1 with: Step "send" failed once: [ab] Dear.*\n){2}/);
+    assertMatch(err, /Status now: 2 undone/);
+  }
+  assertEquals(await ok(withEnv({})(["list", "mail", "--error", "spam", "--count", "--sqlite", path])), "1\n");
 });
 
 Deno.test("wake ends a delay or a named sleep, and otherwise says what the workflow waits for", async () => {

@@ -145,9 +145,10 @@ for (const where of ["another replica", "the same process"] as const) {
       })
     ) {
       await shop.postAndDrop(body, id);
-      assertEquals((await shop.second.post(body, { "cinema-request": id })).body, all, id);
+      const expected = { ...all, statuses: { undone: 20 } };
+      assertEquals((await shop.second.post(body, { "cinema-request": id })).body, expected, id);
       await shop.sim.advance(1_000);
-      assertEquals((await shop.first.post(body, { "cinema-request": id })).body, all, id);
+      assertEquals((await shop.first.post(body, { "cinema-request": id })).body, expected, id);
     }
     assertEquals(shop.paid.toSorted(), keys.toSorted());
   });
