@@ -1,6 +1,6 @@
 // The failed jobs and slow queues in troubles.json, and what it costs the store to find them.
 
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
 import {
   FAILED_EARLIER_MS,
@@ -187,6 +187,36 @@ Deno.test("failures stay listed while the store is too slow to search for more",
   await sim.advance(2_000);
   isSlow = true;
   assertEquals(await failures(), [`1 ${OUTAGE}`]);
+});
+
+Deno.test("a count by error stops reading once its request has timed out", async () => {
+  const memory = new MemoryStore();
+  const run = {
+    status: "undone",
+    version: "0",
+    startedAt: 1,
+    endedAt: 1,
+    text: '"503"',
+    added: 0,
+    tags: "[]",
+  } as const;
+  const rows = Array.from({ length: 3_000 }, (_, n) => turn(`mail/${n}`, { run }));
+  await (await Writer.of(engineOf(memory))).write(...rows);
+  let delay = (): Promise<void> => Promise.resolve();
+  let reads = 0;
+  const { sim, start } = setUp(interceptedStore(memory, {
+    call(call, method) {
+      if (method !== "findRuns") return call();
+      reads++;
+      return delay().then(call);
+    },
+  }));
+  const { entities, read } = await start("a");
+  delay = () => new Promise((resolve) => entities.system.clock.schedule(4_000, resolve));
+  assertMatch((await read("count.json?kind=mail&error=503")).error, /has not answered/);
+  const before = reads;
+  await sim.advance(20_000);
+  assertEquals(reads, before);
 });
 
 Deno.test("a queue is listed once its oldest job has waited for long, unless that job's group is paused", async () => {

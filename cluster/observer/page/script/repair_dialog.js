@@ -218,7 +218,7 @@ class RepairDialog {
     this.#status.replaceChildren(
       html("progress", { max: `${total}`, value: `${handled}`, "aria-label": "Progress" }),
       html("p", {}, `${isOver ? "Finished" : `${count(handled)} of ${count(total)}`}: ${present(counts).join(", ")}.`),
-      now.length === 0 ? "" : html("p", {}, `Status now: ${now.join(", ")}.`),
+      now.length === 0 || held === changed ? "" : html("p", {}, `Status now: ${now.join(", ")}.`),
       paused === 0 ? "" : html("p", {}, `${plural(paused, "workflow is", "workflows are")} paused. ${UNTIL_RESUMED}`),
       ...remedies,
       ...errors.map(({ key, error }) => errorBlock({ error: `${key}: ${error}` })),

@@ -203,7 +203,7 @@ Deno.test("--error finds text at the end of a long error, in a service and in a 
     assertMatch(err, /^2 workflows match.\n( {2}1 with: Step "send" failed once: [ab] Dear.*\n){2}/);
     assertMatch(err, /Status now: 2 undone/);
   }
-  assertEquals(await ok(withEnv({})(["list", "mail", "--error", "spam", "--count", "--sqlite", path])), "1\n");
+  assertEquals(await ok(withEnv({ CINEMA_DB: path })("list mail --error spam --count")), "1\n");
 });
 
 Deno.test("wake ends a delay or a named sleep, and otherwise says what the workflow waits for", async () => {

@@ -510,5 +510,5 @@ rule("RunStore finds and counts workflows by status, tag and time, newest first"
     (await engine.findUndone({ kind: "k", before: { endedAt, stream }, limit })).map((row) => row.stream);
   assertEquals(await undone(Number.MAX_SAFE_INTEGER, "", 9), ["k/x", "k/Y", "k/d"]);
   assertEquals(await undone(50, "k/x", 1), ["k/Y"]);
-  assertEquals(await engine.findUndone({ kind: "k", before: { endedAt: 50, stream: "" }, limit: 9 }), [row]);
+  assertEquals(await engine.findUndone({ kind: "k", before: { endedAt: 50, stream: "" }, limit: 9 }), [row!]);
 });
