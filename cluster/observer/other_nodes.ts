@@ -25,15 +25,15 @@ export class OtherNodes implements Disposable {
     this.#sharing = show && this.#observers?.share(show);
   }
 
-  /** Returns the response of node `id` for a route, or a plain-text error. */
-  async answer(id: string, route: string): Promise<Response> {
+  /** Returns the response of node `id` for a route, passed through `screen`, or a plain-text error. */
+  async answer(id: string, route: string, screen: (json: string) => string): Promise<Response> {
     const status = this.#node.members.find((member) => member.id === id)?.status;
     if (status === undefined) return text(404, "There is no such node in this cluster");
     if (status === "down") return text(502, `${id} is down`);
     if (status === "left") return text(502, `${id} has left`);
     try {
       const shown = await this.#ask(id, route);
-      if (shown !== null) return json(shown);
+      if (shown !== null) return json(screen(shown));
       return text(
         502,
         `${id} has no observer or does not share it: call observer(system, { cluster: node }) on that node`,

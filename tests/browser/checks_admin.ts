@@ -236,8 +236,9 @@ export const ADMIN_CHECKS: readonly Check[] = [
       await page.getByRole("button", { name: "Backfill" }).click();
       await dialog.getByLabel("From").fill("2026-01-01");
       await dialog.getByLabel("To").fill("2026-01-03 12:00");
+      await dialog.getByRole("button", { name: "Show the times" }).click();
       await dialog.getByRole("button", { name: "Backfill" }).click();
-      await page.getByText("3 scheduled times").waitFor();
+      await page.getByText("Backfilling daily: the range has 3 scheduled times").waitFor();
       await page.getByRole("button", { name: "Trigger" }).click();
       await dialog.getByRole("button", { name: "Trigger" }).click();
       await page.goto(`${world.url}#/workflows?kind=report&status=done`);

@@ -26,10 +26,10 @@ export const QUEUE_CHECKS: readonly Check[] = [
       const dialog = page.getByRole("dialog");
       const row = (name: string) => page.locator(`tr[data-key="${name}"]`);
       await press(row("concurrency"), "Change");
-      await dialog.getByRole("spinbutton").fill("");
+      await dialog.getByRole("textbox").fill("");
       await press(dialog, "Change");
       await dialog.getByText("Enter a number.").waitFor();
-      await dialog.getByRole("spinbutton").fill("2");
+      await dialog.getByRole("textbox").fill("2");
       await confirm(page, "Change");
       await row("concurrency").getByText("hosted: 10").waitFor();
       await press(row("rate"), "Change");
@@ -170,7 +170,8 @@ export const QUEUE_CHECKS: readonly Check[] = [
       assertEquals(offered, ["2024-03-01T00:00:00.000Z", "2024-03-03T12:00:00.000Z"]);
       await checkLooks(page, "backfill");
       await page.getByRole("dialog").getByLabel("From").fill("2024-01-01");
-      await confirm(page, "Backfill");
+      await press(page.getByRole("dialog"), "Show the times");
+      await confirm(page, "Backfill 3 times");
       await page.getByText("the range has 3 scheduled times").waitFor();
       await page.unrouteAll({ behavior: "ignoreErrors" });
     },

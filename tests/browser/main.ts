@@ -18,6 +18,7 @@ import { DURABLE_CHECKS } from "./checks_durable.ts";
 import { GATEWAY_CHECKS } from "./checks_gateway.ts";
 import { INCIDENT_CHECKS } from "./checks_incident.ts";
 import { LOAD_CHECKS } from "./checks_load.ts";
+import { ON_CALL_CHECKS } from "./checks_on_call.ts";
 import { OPERATOR_CHECKS } from "./checks_operator.ts";
 import { PAGE_CHECKS } from "./checks_page.ts";
 import { PROXY_CHECKS } from "./checks_proxy.ts";
@@ -50,6 +51,7 @@ const CHROMIUM_CHECKS = [
   BULK_CHECKS,
   QUEUE_CHECKS,
   OPERATOR_CHECKS,
+  ON_CALL_CHECKS,
   PROXY_CHECKS,
   LOAD_CHECKS,
   GATEWAY_CHECKS,

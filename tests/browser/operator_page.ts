@@ -41,3 +41,13 @@ export async function checkLooks(page: Page, name: string): Promise<void> {
     assertEquals(await contrastProblems(page), [], `${name}, ${colorScheme}`);
   }
 }
+
+/** Like {@linkcode checkLooks}, and again at a phone's width, where the page must not scroll sideways. */
+export async function checkLooksOnPhoneToo(page: Page, name: string): Promise<void> {
+  const size = page.viewportSize()!;
+  await checkLooks(page, name);
+  await page.setViewportSize({ width: 375, height: 800 });
+  await checkLooks(page, `${name}_phone`);
+  assertEquals(await page.evaluate(() => document.documentElement.scrollWidth), 375, name);
+  await page.setViewportSize(size);
+}

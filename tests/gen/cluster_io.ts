@@ -2,6 +2,7 @@
 
 await import("../support/quiet.ts");
 await import("../cluster/cli/commands/backup_test.ts");
+await import("../cluster/cli/commands/list_test.ts");
 await import("../cluster/cli/commands/queue_changes_test.ts");
 await import("../cluster/cli/commands/queues_test.ts");
 await import("../cluster/cli/commands/repairs_test.ts");

@@ -23,5 +23,6 @@ await import("../cluster/observer/stored/holds_test.ts");
 await import("../cluster/observer/stored/indexed_actors_test.ts");
 await import("../cluster/observer/stored/queue_actions_test.ts");
 await import("../cluster/observer/stored/repeated_requests_test.ts");
+await import("../cluster/observer/stored/without_keys_test.ts");
 await import("../cluster/observer/stored_test.ts");
 await import("../cluster/observer/tree_test.ts");

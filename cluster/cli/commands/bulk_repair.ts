@@ -78,7 +78,8 @@ async function warnOfOtherCode(
   }
 }
 
-async function confirm(what: string, { isInteractive, terminal, stdin, signal }: CommandContext): Promise<void> {
+/** Asks whether to do `what`, and throws unless the answer is yes. */
+export async function confirm(what: string, { isInteractive, terminal, stdin, signal }: CommandContext): Promise<void> {
   if (!isInteractive) throw new UsageError(`Nothing was changed. To ${what}, add --yes`);
   terminal.prompt(`Do you want to ${what}? [y/N]`);
   for await (const answer of linesOf(stdin())) {

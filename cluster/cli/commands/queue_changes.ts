@@ -19,7 +19,8 @@ export const PAUSE_QUEUE: Command = {
   operands: ["<kind>"],
   summary: "Let no further workflows of a kind begin",
   details: "Running workflows continue, and new ones wait. Under a concurrency, retries, undos and the steps after a " +
-    `wait are paused too. The pause outlasts restarts. It is safe to repeat. ${NEEDS}`,
+    `wait are paused too. The timeouts of workflows that have begun keep running. The pause outlasts ` +
+    `restarts. It is safe to repeat. ${NEEDS}`,
   options: { ...GROUP, for: { value: "duration", help: "End the pause after this time, such as 30m or 1h" } },
   examples: ["order --service http://localhost:8000/observer/", "mail --group acme --for 1h"],
   async run(args, context) {
@@ -87,7 +88,9 @@ async function changeQueue(
   const service = serviceOf(await context.connect("change"), `${verb} a queue`);
   context.ifInterrupted(`The queue may or may not be ${outcome}: repeat the command`);
   await service.demand("admin", `${verb} a queue`);
-  const isChanged = await service.ensure({ action: `${verb}-queue`, kind, group, ...fields });
+  const change = await service.ensure({ action: `${verb}-queue`, kind, group, ...fields });
+  const isChanged = change !== undefined;
+  if (change?.hint !== undefined) context.terminal.note(change.hint);
   if (args.has("json")) {
     return await context.terminal.printJson([{ kind, group, outcome: isChanged ? outcome : "unchanged" }]);
   }

@@ -20,6 +20,8 @@ export interface StoredKind {
   readonly name: string;
   readonly type: "workflow" | "actor";
   readonly hasQueue: boolean;
+  /** Set if it is hosted with the option `delay`. */
+  readonly hasDelay?: true;
   readonly indexes?: readonly { readonly name: string; readonly fields: readonly string[] }[] | undefined;
 }
 
@@ -141,8 +143,10 @@ export interface WorkflowRow {
   readonly status: string;
   readonly isPaused: boolean;
   readonly isFailing: boolean;
-  /** What it waits for. A list has this only with `waits=true`, for the running workflows of a kind with a queue. */
+  /** What it waits for. A list has this only with `waits=true`, for a kind with a queue or a delay. */
   readonly waits?: string | undefined;
+  /** When that wait ends by itself. */
+  readonly until?: number | undefined;
   readonly version?: string | undefined;
   readonly startedAt: number;
   readonly endedAt?: number | undefined;
@@ -235,7 +239,6 @@ export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt" | "other
   readonly tries?: number | undefined;
   readonly retryAt?: number | undefined;
   readonly since?: number | undefined;
-  readonly until?: number | undefined;
   readonly isTerminated?: boolean | undefined;
   readonly parent?: { readonly kind: string; readonly key: string } | undefined;
   readonly startedAt?: number | undefined;
@@ -271,6 +274,8 @@ export interface KeysDocument extends Hinted {
   readonly keys: readonly { readonly kind: string; readonly key: string }[];
   /** Those of a kind's `keys` that cannot be read, or for which a timer, a tell or a projection keeps failing. */
   readonly troubled?: readonly { readonly key: string; readonly status: "held" | "failing" }[] | undefined;
+  /** In a search of all kinds: those that have more matches than are listed. */
+  readonly cutKinds?: readonly string[];
   readonly next?: string | undefined;
 }
 
@@ -297,11 +302,15 @@ export interface ActorDocument extends Hinted {
     readonly source: "timer" | "tell" | "projection";
     readonly projection?: string | undefined;
     readonly type: string;
+    /** The name of a timer, if it was given one. */
+    readonly name?: string | undefined;
     readonly message?: Excerpt | undefined;
     readonly at?: number | undefined;
     readonly tries: number;
     readonly error?: string | undefined;
   }[];
+  /** Set if `pending` is cut. It has the failing deliveries first. */
+  readonly hasMorePending?: true | undefined;
   readonly events: readonly {
     readonly seq: number;
     readonly at: number;
@@ -385,6 +394,8 @@ export interface ScheduleRow {
     | { readonly key: string; readonly scheduledAt: number; readonly outcome?: string; readonly error?: string }
     | undefined;
   readonly waiting: number;
+  /** The first 20 of the waiting runs. */
+  readonly waitingKeys?: readonly string[] | undefined;
   readonly skipped: number;
   readonly input?: Excerpt | undefined;
   /** Set if no node hosts its kind now, so that its runs wait. */
@@ -396,6 +407,19 @@ export interface SchedulesDocument extends Hinted {
   readonly schedules: readonly ScheduleRow[];
   /** The parameters for the next page of each kind that has more. */
   readonly next: readonly { readonly kind: string; readonly after: string }[];
+}
+
+/** `backfill.json`. */
+export interface BackfillDocument {
+  /** The inclusive range. A backfill that passes these has exactly the `times`. */
+  readonly from: number;
+  readonly to: number;
+  /** The scheduled times in the range, including those that have already run. */
+  readonly times: readonly number[];
+  readonly timeZone: string;
+  /** The next regular run, and how the backfill and the regular runs would affect each other. */
+  readonly next?: number | undefined;
+  readonly warning?: string | undefined;
 }
 
 /** A line of the response to a repair. */

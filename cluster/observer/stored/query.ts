@@ -6,7 +6,7 @@
 
 import { keepStart } from "../../../src/spi.ts";
 import { NAME_CHARS_MAX, ROWS_DEFAULT, ROWS_MAX } from "../limits.ts";
-import { parseTime, TIME_FORMS } from "./times.ts";
+import { parseEndTime, parseTime, TIME_FORMS } from "./times.ts";
 
 /** Why a request is refused, with the status of its response. */
 export class RouteError extends Error {
@@ -97,6 +97,11 @@ export class RequestFields {
   /** A time in ms since 1970. */
   time(name: string, now: number): number | undefined {
     return this.#parsed(name, TIME_FORMS, (text) => parseTime(text, now));
+  }
+
+  /** The inclusive end of a range of time. */
+  endTime(name: string, now: number): number | undefined {
+    return this.#parsed(name, TIME_FORMS, (text) => parseEndTime(text, now));
   }
 
   /** The fields and indexes that lead to a part of a value. */

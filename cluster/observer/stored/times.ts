@@ -20,6 +20,11 @@ export function parseTime(text: string, now: number): number | undefined {
   return unitMs === undefined ? undefined : now - Number(amount) * unitMs;
 }
 
+/** Like {@linkcode parseTime}, for the inclusive end of a range: a date without a time includes its whole day. */
+export function parseEndTime(text: string, now: number): number | undefined {
+  return parseTime(/^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T23:59:59.999` : text, now);
+}
+
 function parseDate(text: string): number | undefined {
   // `Date` takes 31 February for a day in March.
   const day = text.slice(0, 10);

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { TellId } from "../store/turn.ts";
+import { type TellId, timerName } from "../store/turn.ts";
 
 /** The read requests of an inspector. `after` is the `next` cursor of the previous page. */
 type InspectorRead =
@@ -61,4 +61,11 @@ export function parseDeliveryId(text: string): DeliveryId {
   const [, position, n, shard] = /^tell:(\d{1,15})\.(\d{1,9}):([^/]+\/\d+|)$/.exec(text) ?? [];
   if (shard !== undefined) return { source: "tell", position: Number(position), n: Number(n), shard };
   throw new TypeError(`Cannot use ${JSON.stringify(text)} as the id of a delivery: pass one that pending() has listed`);
+}
+
+/** The name that a timer was given, from its id and its message's type. Undefined for any other delivery. */
+export function timerNameOf(text: string, type: string): string | undefined {
+  const id = parseDeliveryId(text);
+  const lead = timerName(type, "");
+  return id.source === "timer" && id.name.startsWith(lead) ? id.name.slice(lead.length) : undefined;
 }

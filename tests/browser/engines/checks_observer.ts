@@ -1,10 +1,10 @@
 /**
- * The observer's page, on the shop of the drill.
+ * The observer's page, on the shop of the drill, and its forms.
  * @module
  */
 
 import { ActorSystem } from "@cinema/cinema";
-import { MemoryStore } from "@cinema/cinema/durable";
+import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
 import { observer } from "@cinema/cinema/observer";
 import { assertEquals, assertFalse } from "@std/assert";
 import { TroubledShop } from "../../../examples/drill/troubled_shop.ts";
@@ -14,6 +14,7 @@ import { ENTER } from "./driven_browser.ts";
 import { RECORDER, serve } from "./site.ts";
 
 const TOKEN = "a-token-for-the-tests";
+const Exports = workflow("export", (tenant: string) => Promise.resolve(tenant));
 
 export const OBSERVER_CHECKS: readonly EngineCheck[] = [
   {
@@ -44,6 +45,43 @@ export const OBSERVER_CHECKS: readonly EngineCheck[] = [
       await browser.shows("dialog", /Finished: 40 changed/);
       await eventually(async () => assertFalse((await shop.problems()).some((text) => text.includes("tax rate"))));
       assertEquals(await browser.evaluate("printed"), []);
+    },
+  },
+  {
+    name: "observer: the forms limit a group, refuse letters, backfill a schedule and start a workflow",
+    async run(browser) {
+      await using entities = await Entities.open();
+      entities.host(Exports, { queue: { groupLimit: 2, group: String } });
+      await entities.limitQueue(Exports, { groupLimit: Infinity }, { group: "acme" });
+      await entities.schedule(Exports, "daily").set({ cron: "0 7 * * *", input: "acme" });
+      using page = observer(entities.system, { token: TOKEN, admin: true });
+      using site = serve(page);
+      const press = (label: string) => browser.click(`//button[. = "${label}"]`);
+
+      await browser.goto(`${site.origin}/?token=${TOKEN}#/queues`);
+      await press("Limits");
+      await browser.type('dialog [name="groupLimit"]', `abc${ENTER}`);
+      await browser.shows("dialog", /must be a whole number/);
+      await browser.click('dialog [type="checkbox"]');
+      await browser.type('dialog [name="groupLimit"]', `5${ENTER}`);
+      await browser.shows("#view", /limit: 5/);
+
+      await browser.click("#tab-schedules");
+      await press("Backfill");
+      await browser.type('dialog [name="from"]', "2026-01-01");
+      await browser.type('dialog [name="to"]', `2026-01-03${ENTER}`);
+      await browser.shows("dialog", /3 Jan 2026\D+07:00:00 UTC/);
+      await browser.screenshot("backfill");
+      await press("Backfill 3 times");
+      await browser.shows("#toasts", /3 scheduled times/);
+
+      await browser.click("#tab-workflows");
+      await press("Start workflow");
+      await browser.type('dialog [name="key"]', "by hand");
+      await browser.type('dialog [name="input"]', '"globex"');
+      await press("Start");
+      await browser.shows("#toasts", /Started export\/by hand/);
+      assertEquals(await entities.at(Exports, "by hand").result(), "globex");
     },
   },
 ];

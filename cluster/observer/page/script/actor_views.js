@@ -68,7 +68,7 @@ export async function actorsView(given, known) {
 /** The workflows and actors of all kinds whose keys begin with a text. @type {StoredView} */
 export async function findView(query, { kinds }) {
   /** @type {KeysDocument} */
-  const { keys, hint } = await readRoute("keys", query);
+  const { keys, cutKinds = [], hint } = await readRoute("keys", query);
   const typeOf = (/** @type {string} */ kind) => kinds.find(({ name }) => name === kind)?.type ?? "actor";
   const title = `Keys that begin with "${query.get("prefix") ?? ""}"`;
   const empty = nothingFound("There are none.", hint);
@@ -76,14 +76,16 @@ export async function findView(query, { kinds }) {
     Key: (target) => linkTo(typeOf(target.kind), target),
     Type: ({ kind }) => typeOf(kind),
   });
-  return { title, parts: [viewHead([title]), card("Found", [box("p", "note", "the first ten of each kind")], found)] };
+  const cut = cutKinds.length > 0 &&
+    box("p", "empty", `Only the first ten keys of ${cutKinds.join(", ")} are listed. Type more of the key.`);
+  return { title, parts: [viewHead([title]), card("Found", [], found, cut)] };
 }
 
 /** @type {StoredView} */
 export async function actorView(query, known) {
   /** @type {ActorDocument} */
   const actor = await readRoute("actor", query);
-  const { kind, key, status, error, state, isLoaded } = actor;
+  const { kind, key, status, error, state, isLoaded, pending } = actor;
   const title = `${kind}/${key}`;
   const list = html("a", { href: addressOf("actors", { kind }) }, kind);
   const mark = status === "held" ? badge("held") : box("span", "tag", isLoaded ? "in memory" : "not in memory");
@@ -102,7 +104,14 @@ export async function actorView(query, known) {
       "State",
       [],
       status === "none"
-        ? box("p", "empty", nothingFound("Nothing is stored under this key.", actor.hint))
+        ? box(
+          "p",
+          "empty",
+          nothingFound(
+            pending.length > 0 ? "This actor has no state." : "Nothing is stored under this key.",
+            actor.hint,
+          ),
+        )
         : valueTree(state, known),
     ),
     drawCollections(actor, query, known),
@@ -125,13 +134,9 @@ function foldedValue(excerpt, known) {
  * @param {ActorDocument} actor
  * @param {StoredKinds} known
  */
-function drawPending({ kind, key, pending }, known) {
+function drawPending({ kind, key, pending, hasMorePending }, known) {
   const isFailing = pending.some(({ error }) => error !== undefined);
-  const note = box(
-    "p",
-    "note",
-    pending.length < ACTOR_PAGE ? "timers, messages and stuck events" : `the first ${ACTOR_PAGE}`,
-  );
+  const note = box("p", "note", "timers, messages and stuck events");
   return pending.length > 0 && card(
     "Not yet delivered",
     [note, isFailing && readOnlyNote(known)],
@@ -140,6 +145,7 @@ function drawPending({ kind, key, pending }, known) {
         projection === undefined
           ? `${source === "tell" ? "message" : source} "${type}"`
           : `event "${type}" for the projection "${projection}"`,
+      Name: pending.some(({ name }) => name !== undefined) && (({ name = "" }) => html("bdi", {}, name)),
       Due: ({ at }) => when(at, known.at),
       Message: known.data && (({ message }) => foldedValue(message, known)),
       Error: isFailing &&
@@ -153,6 +159,7 @@ function drawPending({ kind, key, pending }, known) {
             ...deliveryButtons({ kind, key, id, source, name: projection ?? type, error }, known),
           )),
     }),
+    hasMorePending && box("p", "empty", `There are more than these ${pending.length}. Failing ones are listed first.`),
   );
 }
 

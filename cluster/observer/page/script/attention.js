@@ -22,6 +22,9 @@ const FILTERS = { held: "status=held", failing: FAILING_FILTER, failed: "status=
 
 const FAILED_RECENTLY = "failed for good in the last hour";
 
+/** What a row without links says, where its status is not enough. @type {Record<string, string>} */
+const WITHOUT_LINKS = { failed: FAILED_RECENTLY, unhosted: "not finished", projection: "blocking a projection" };
+
 /** The word for each source of trouble. */
 const STATUSES = {
   held: "held",
@@ -68,8 +71,7 @@ export function drawAttention(troubles, known) {
   const problems = [
     ...[...groups, ...recentFailures].map((group) => {
       const { source, kind, name, cause, count } = group;
-      const hasNoLinks = source === "unhosted" || source === "inbox" ||
-        (source === "failed" && group.some.length === 0);
+      const hasNoLinks = source === "unhosted" || source === "inbox" || group.some.length === 0;
       const row = hasNoLinks
         ? drawWithoutLinks(group)
         : drawGroup(group, known, undone.find((one) => one.kind === kind));
@@ -142,7 +144,7 @@ function drawSlowQueue({ kind, waiting, oldestMs, isPaused }) {
 function drawWithoutLinks({ source, kind, error, some, count: total }) {
   const [who, how] = source === "inbox"
     ? [kind, "has undelivered rows in the inbox"]
-    : [`${count(total)} × ${kind}`, source === "failed" ? FAILED_RECENTLY : "not finished"];
+    : [`${count(total)} × ${kind}`, WITHOUT_LINKS[source] ?? STATUSES[source]];
   const what = box("p", "", box("strong", "", who), " ", box("span", "soft", how));
   const label = source === "inbox" && "key of the oldest row:";
   const keys = box("p", "some soft", label, ...some.map(({ key }) => html("bdi", {}, key)), total > some.length && "…");

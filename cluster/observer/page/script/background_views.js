@@ -57,16 +57,17 @@ export async function schedulesView(query, known) {
       return [link, " ", badge(last.outcome ?? "running"), errorLines(last.error)];
     },
     "Input": known.data && (({ input }) => valueLine(input)),
+    "Waiting": schedules.some(({ waiting }) => waiting > 0) && (({ waiting }) => count(waiting)),
     "Skipped": ({ skipped }) => count(skipped),
     "Actions": (known.control || known.admin) &&
-      (({ kind, name, isPaused, isEnded, from, until }) =>
+      (({ kind, name, isPaused, isEnded, from, until, ...runs }) =>
         box(
           "div",
           "actions",
           known.control && !isEnded && scheduleButton(isPaused ? "resume" : "pause", kind, name),
           known.control && scheduleButton("trigger", kind, name),
           known.admin && backfillButton(kind, name, { from, until }, known.at),
-          known.admin && deleteScheduleButton(kind, name),
+          known.admin && deleteScheduleButton(kind, name, runs),
         )),
   });
   const pages = [
@@ -102,7 +103,7 @@ export async function projectionsView(_query, known) {
       [badge(stuck.length > 0 ? "stuck" : "active")],
       facts({ "Events of": kind, "Lag": behindMs === 0 ? "up to date" : duration(behindMs) }),
       stuck.length > 0 && listing(stuck, { keyOf: ({ key, id }) => `${key} ${id}`, empty: "" }, {
-        "Stuck on an event of": (trouble) => linkTo("actor", trouble),
+        "Stuck on an event of": (known.data || known.control) && ((trouble) => linkTo("actor", trouble)),
         "Attempts": ({ tries }) => count(tries),
         "Error": errorBlock,
         "Actions": known.control &&

@@ -8,7 +8,7 @@
 
 import { ClusterPicture } from "./cluster_picture.js";
 import { byId, html, Icon, setAttribute, setText, show } from "./dom.js";
-import { count, dateAndTime, duration, plural } from "./format.js";
+import { count, cutNote, dateAndTime, duration, plural } from "./format.js";
 import { byUrgency, healthOf, statusText } from "./members.js";
 import { drawNodeLink } from "./other_node.js";
 import { Table } from "./tables.js";
@@ -91,13 +91,14 @@ export class Cluster {
     if (cluster === null) return setText(byId("cluster-note"), "");
     const { members, directory, directoryOmitted, lostNames = [] } = cluster;
     const { up, all } = healthOf(cluster);
-    setText(byId("cluster-note"), `${count(up)} of ${count(all)} up, ${cluster.name}`);
+    setText(byId("cluster-note"), `${count(up)} of ${count(all)} up, ${cluster.name}${cutNote(members.length, all)}`);
     this.#picture.update(cluster, at);
     // Unhealthy members come first, so that nobody has to search for them among hundreds.
     this.#members.update(members.toSorted(byUrgency));
     const lost = lostNames.map((entry) => ({ ...entry, actorType: "lost: node down", isLost: true }));
     const lostNote = lost.length === 0 ? "" : `, ${count(lost.length)} lost`;
-    setText(byId("directory-note"), plural(directory.length + directoryOmitted, "name") + lostNote);
+    const names = directory.length + directoryOmitted;
+    setText(byId("directory-note"), plural(names, "name") + cutNote(directory.length, names) + lostNote);
     this.#directory.update([...lost, ...directory]);
   }
 }

@@ -155,9 +155,10 @@ function makeNode() {
   };
 }
 
-/** @param {string} id */
+/** Leaves out what the names of all replicas share, so that the rest fits whole. @param {string} id */
 function shorten(id) {
-  return id.length <= 18 ? id : `${id.slice(0, 8)}…${id.slice(-6)}`;
+  if (id.length <= 18) return id;
+  return /^replica-(\w{12})(\.invalid)?$/.exec(id)?.[1] ?? `${id.slice(0, 8)}…${id.slice(-6)}`;
 }
 
 /**

@@ -22,7 +22,7 @@ export class Details {
     new Icon("close").node,
   );
   #className = html("span", { class: "class-name" }, "");
-  #stored = html("a", {}, "Stored state");
+  #stored = html("a", { class: "to-store" }, "Stored state");
   #troubles = html("p", { class: "details-troubles" }, "");
   #figures = html("dl", { class: "details-figures" });
   /** @type {Map<string, HTMLElement>} */

@@ -9,7 +9,7 @@
 
 import { addressOfId } from "./address.js";
 import { byId, html, Icon, setAttribute, setText, show } from "./dom.js";
-import { count, dateAndTime, duration, plural, rate, timeOrDay } from "./format.js";
+import { count, cutNote, dateAndTime, duration, plural, rate, timeOrDay } from "./format.js";
 import { hintOf } from "./glossary.js";
 import { drawLines, Table } from "./tables.js";
 
@@ -155,12 +155,15 @@ export class Durable {
     setAttribute(byId("durable-note"), "title", durable.stores.join("\n"));
     this.#kinds.update(kinds);
     const held = kinds.reduce((sum, kind) => sum + (kind.held ?? 0), 0);
-    const all = `${count(workflows.length + workflowsOmitted)} in progress`;
-    setText(byId("workflows-note"), held === 0 ? all : `${all}, ${count(held)} held`);
+    const total = workflows.length + workflowsOmitted;
+    const all = `${count(total)} in progress${held === 0 ? "" : `, ${count(held)} held`}`;
+    setText(byId("workflows-note"), all + cutNote(workflows.length, total));
+    show(this.#workflows.node, workflows.length > 0 || total === 0);
     this.#workflows.update(workflows);
-    setText(byId("projections-note"), count(projections.length + projectionsOmitted));
+    const projectionCount = projections.length + projectionsOmitted;
+    setText(byId("projections-note"), count(projectionCount) + cutNote(projections.length, projectionCount));
     this.#projections.update(projections);
-    setText(byId("troubles-note"), `${count(troublesTotal)} since the start`);
+    setText(byId("troubles-note"), `${count(troublesTotal)} since the start${cutNote(troubles.length, troublesTotal)}`);
     this.#troubles.update(troubles);
   }
 }

@@ -10,7 +10,8 @@ const TENTHS = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
 // Made once: making one takes much longer than using it, and each state has hundreds of times.
 const TIME = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
 const DAY = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" });
-const DATE_AND_TIME = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium" });
+const WITH_ZONE = /** @type {const} */ ({ dateStyle: "medium", timeStyle: "long" });
+const DATE_AND_TIME = new Intl.DateTimeFormat("en-GB", WITH_ZONE);
 const UNIT_MS = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 };
 
 /**
@@ -47,7 +48,9 @@ export function span(ms) {
   const seconds = Math.max(0, Math.floor(ms / 1_000));
   if (seconds < 60) return `${seconds} s`;
   if (seconds < 3_600) return `${Math.floor(seconds / 60)} min`;
-  return seconds < 86_400 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} d`;
+  const hours = Math.floor(seconds / 3_600);
+  if (hours < 24) return `${hours} h`;
+  return `${Math.floor(hours / 24)} d${hours % 24 === 0 ? "" : ` ${hours % 24} h`}`;
 }
 
 /**
@@ -85,20 +88,21 @@ export function timeOrDay(at, now) {
 }
 
 /**
- * The time of day, followed by the day if that is not the day of `now`.
- * @param {number} at
- * @param {number} now
- */
-export function dayAndTime(at, now) {
-  return DAY.format(at) === DAY.format(now) ? timeOfDay(at) : `${timeOfDay(at)} on ${DAY.format(at)}`;
-}
-
-/**
- * The date and the time, where the browser is.
+ * The date, the time and the zone, where the browser is.
  * @param {number} at
  */
 export function localDate(at) {
   return DATE_AND_TIME.format(at);
+}
+
+/**
+ * The same for several times, in a time zone such as "Europe/Berlin".
+ * @param {readonly number[]} times
+ * @param {string} timeZone
+ */
+export function datesIn(times, timeZone) {
+  const format = new Intl.DateTimeFormat("en-GB", { ...WITH_ZONE, timeZone });
+  return times.map((at) => format.format(at));
 }
 
 /**
@@ -117,4 +121,13 @@ export function dateAndTime(at) {
  */
 export function plural(n, one, many = `${one}s`) {
   return `${count(n)} ${n === 1 ? one : many}`;
+}
+
+/**
+ * What follows the total of a list that is cut; empty for a whole list.
+ * @param {number} listed
+ * @param {number} total
+ */
+export function cutNote(listed, total) {
+  return listed < total ? `, ${count(listed)} listed` : "";
 }

@@ -8,7 +8,7 @@
 
 import { addressOf, addressWith } from "./address.js";
 import { html, Icon } from "./dom.js";
-import { ago, dateAndTime, span } from "./format.js";
+import { ago, dateAndTime, localDate, span } from "./format.js";
 
 /**
  * A child of an element. What is `false` or undefined is left out.
@@ -36,6 +36,7 @@ const LOOKS = {
   "running": ["accent", "busy"],
   "waiting": ["accent", "idle"],
   "waiting for the queue": ["calm", "idle"],
+  "delayed": ["calm", "idle"],
   "done": ["good", "up"],
   "active": ["good", "up"],
   "cancelled": ["calm", "close"],
@@ -106,13 +107,14 @@ export function linkTo(view, { kind, key }, text = `${kind}/${key}`) {
 }
 
 /**
- * A time, as its distance from now.
+ * A time, as its distance from now. A future one has its date too, because a phone shows no tooltip.
  * @param {number | undefined} at
  * @param {number} now
  */
 export function when(at, now) {
   if (at === undefined) return "–";
-  return html("time", { title: dateAndTime(at) }, at > now + 1_000 ? `in ${span(at - now)}` : ago(now - at));
+  const texts = at > now + 1_000 ? [`in ${span(at - now)} `, box("span", "date", localDate(at))] : [ago(now - at)];
+  return html("time", { title: dateAndTime(at) }, ...texts);
 }
 
 /**
@@ -248,6 +250,30 @@ export function filterForm(...fields) {
 export function field(label, attributes) {
   const input = html("input", { autocomplete: "off", spellcheck: "false", ...attributes });
   return box("label", "field", html("span", {}, label), input);
+}
+
+/**
+ * A field for a number. An input of the type "number" would drop letters, and so look as if it had been left empty.
+ * @param {string} label
+ * @param {string} name
+ * @param {number | null} [value]
+ */
+export function numberField(label, name, value) {
+  return field(label, { name, inputmode: "decimal", value: `${value ?? ""}` });
+}
+
+/**
+ * Reads the text of a {@linkcode numberField}.
+ * @param {string} text
+ * @param {string} what Names the field in an error.
+ * @param {{ hasFraction?: boolean }} [options]
+ */
+export function positiveNumber(text, what, { hasFraction = false } = {}) {
+  const [pattern, rule] = hasFraction
+    ? [/^\d{1,9}(\.\d{1,3})?$/, "a number from 0.001"]
+    : [/^\d{1,9}$/, "a whole number from 1"];
+  if (pattern.test(text.trim()) && Number(text) > 0) return Number(text);
+  throw new Error(`${what} must be ${rule} to 999999999, not "${text}".`);
 }
 
 /**

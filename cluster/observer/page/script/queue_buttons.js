@@ -7,7 +7,7 @@
 /** @import { GroupRow, QueueRow } from "../../stored/documents.ts" */
 /** @import { Limit, LimitName } from "./queue_limits.js" */
 
-import { actionButton, field } from "./parts.js";
+import { actionButton, box, numberField, positiveNumber } from "./parts.js";
 import { enteredLimit, GROUP_LIMIT_NAMES, limitFields, LIMITS, limitText } from "./queue_limits.js";
 import { confirmRepair } from "./repair_dialog.js";
 
@@ -28,12 +28,13 @@ export function pauseButtons(queue, group) {
     confirmRepair({
       verb: "Pause",
       subject,
-      effect: `No further ${which} begin, even after a restart. Running ones continue, and new ones wait.`,
+      effect: `No further ${which} begin, even after a restart. Running ones continue, and new ones wait. ` +
+        "The timeouts of those that have begun keep running, and can cancel them during the pause.",
       ...concurrency !== undefined &&
         { warning: "This queue has a concurrency, so retries, undos and the steps after a wait are paused too." },
       body: { action: "pause-queue", kind, group: group?.name },
-      fields: [field("For how many minutes (until resumed if empty)", { name: "minutes", type: "number", min: "1" })],
-      request: ({ minutes }) => minutes === undefined ? {} : { forMs: Number(minutes) * 60_000 },
+      fields: [noJobsNote(group), numberField("For how many minutes (until resumed if empty)", "minutes")],
+      request: ({ minutes }) => minutes === undefined ? {} : { forMs: positiveNumber(minutes, "The minutes") * 60_000 },
     });
   const stillPaused = group === undefined
     ? queue.pausedGroups !== undefined && "The groups that are paused stay paused."
@@ -98,9 +99,10 @@ export function resetLimitButton(queue, name) {
 
 /**
  * @param {QueueRow} queue
- * @param {GroupRow} group
+ * @param {GroupRow} row
  */
-export function groupLimitsButton({ kind, groupLimit, groupRate }, { name: group, overrides = {} }) {
+export function groupLimitsButton({ kind, groupLimit, groupRate }, row) {
+  const { name: group, overrides = {} } = row;
   const open = () =>
     confirmRepair({
       verb: "Limit",
@@ -110,7 +112,7 @@ export function groupLimitsButton({ kind, groupLimit, groupRate }, { name: group
         `queue's (limit per group: ${limitText(groupLimit)}, rate per group: ${limitText(groupRate)}).`,
       ...groupLimit === 1 && { warning: ONE_AT_A_TIME },
       body: { action: "limit-queue", kind, group },
-      fields: GROUP_LIMIT_NAMES.flatMap((name) => limitFields(name, overrides[name])),
+      fields: [noJobsNote(row), ...GROUP_LIMIT_NAMES.flatMap((name) => limitFields(name, overrides[name]))],
       request(typed) {
         // A limit that was not edited is not sent, because someone else may have changed it meanwhile.
         const edited = GROUP_LIMIT_NAMES.flatMap((name) => {
@@ -123,6 +125,12 @@ export function groupLimitsButton({ kind, groupLimit, groupRate }, { name: group
       news: () => `Saved the limits of the group "${group}" of ${kind}`,
     });
   return actionButton("Limits", open);
+}
+
+/** Any name can be paused or limited, so a misspelt one must stand out. @param {GroupRow | undefined} group */
+export function noJobsNote(group) {
+  if (group === undefined || group.running + (group.idle ?? 0) + group.waiting > 0) return false;
+  return box("p", "reason warn", "This group has no jobs. Check the spelling and the letter case of its name.");
 }
 
 /** A limit as the route takes it. @param {Limit} limit */

@@ -9,7 +9,7 @@
 
 import { html } from "./dom.js";
 import { count, exactSpan } from "./format.js";
-import { box, field } from "./parts.js";
+import { box, numberField, positiveNumber } from "./parts.js";
 
 /**
  * @typedef {keyof QueueLimits} LimitName
@@ -43,21 +43,22 @@ export function limitText(limit) {
  */
 export function limitFields(name, limit) {
   const { title } = LIMITS[name];
-  const whole = { name, type: "number", min: "1" };
   if (isRate(name)) {
     const rate = typeof limit === "object" ? limit : undefined;
-    const per = { name: `${name} per`, type: "number", min: "0.001", step: "any" };
     const fields = [
-      field(`${title}: workflows`, { ...whole, value: `${rate?.count ?? ""}` }),
-      field("Within how many seconds", { ...per, value: rate ? `${rate.per / 1_000}` : "" }),
+      numberField(`${title}: workflows`, name, rate?.count),
+      numberField("Within how many seconds", `${name} per`, rate && rate.per / 1_000),
     ];
     return [box("div", "pair", ...fields)];
   }
+  const amount = numberField(title, name, typeof limit === "number" ? limit : undefined);
   const lifted = html("input", { type: "checkbox", name: `${name} lifted`, ...limit === null && { checked: "" } });
-  return [
-    field(title, { ...whole, value: `${limit ?? ""}` }),
-    box("label", "option", lifted, "Unlimited instead: only the queue's other limits apply"),
-  ];
+  // The number and the tick exclude each other, so the one that was entered last applies.
+  amount.oninput = () => lifted.checked = false;
+  lifted.onchange = () => {
+    if (lifted.checked && amount.control instanceof HTMLInputElement) amount.control.value = "";
+  };
+  return [amount, box("label", "option", lifted, "Unlimited instead: only the queue's other limits apply")];
 }
 
 /**
@@ -69,10 +70,12 @@ export function limitFields(name, limit) {
 export function enteredLimit(name, typed) {
   const [amount, seconds] = [typed[name], typed[`${name} per`]];
   if (`${name} lifted` in typed) return null;
-  if (amount === undefined) return undefined;
-  if (!isRate(name)) return Number(amount);
+  if (amount === undefined && seconds === undefined) return undefined;
+  if (amount === undefined) throw new Error("Enter the workflows of the rate too, or clear its seconds.");
+  const count = positiveNumber(amount, LIMITS[name].title);
+  if (!isRate(name)) return count;
   if (seconds === undefined) throw new Error("Enter the seconds of the rate too.");
-  return { count: Number(amount), per: Math.round(Number(seconds) * 1_000) };
+  return { count, per: Math.round(positiveNumber(seconds, "The seconds", { hasFraction: true }) * 1_000) };
 }
 
 /** @param {LimitName} name */

@@ -11,7 +11,7 @@ import { addressWith } from "./address.js";
 import { html } from "./dom.js";
 import { count, duration } from "./format.js";
 import { badge, box, card, facts, field, filterForm, linkTo, listing, viewHead, when } from "./parts.js";
-import { changeLimitButton, groupLimitsButton, pauseButtons, resetLimitButton } from "./queue_buttons.js";
+import { changeLimitButton, groupLimitsButton, noJobsNote, pauseButtons, resetLimitButton } from "./queue_buttons.js";
 import { GROUP_LIMIT_NAMES, LIMIT_NAMES, LIMITS, limitText } from "./queue_limits.js";
 import { readRoute } from "./requests.js";
 
@@ -116,7 +116,7 @@ function drawGroups(queue, sought, { admin, at }) {
       ((group) =>
         group.name !== "" && box("div", "actions", ...pauseButtons(queue, group), groupLimitsButton(queue, group))),
   });
-  return [search, table];
+  return [search, sought !== null && noJobsNote(groups[0]), table];
 }
 
 /** @param {GroupRow} group */

@@ -26,9 +26,18 @@ import { problemOf, readRoute, sendRepair } from "./requests.js";
  * @property {(typed: Record<string, string>) => Record<string, unknown>} [request] Turns the inputs that are not empty
  *   into fields of the request, if their names differ.
  * @property {(body: Record<string, unknown>, result: RepairProgress) => string} [news] The confirmation afterwards.
+ * @property {(typed: Record<string, string>) => Promise<Preview>} [preview] Reads what the inputs would do. The first
+ *   confirmation shows that, and the second makes the repair.
  * @property {URLSearchParams} [filter] The workflows, if it is for all that match.
  * @property {boolean} [isFinal] Whether it cannot be taken back.
  * @property {(body: Record<string, unknown>) => void} [done] Called when it has been made.
+ */
+
+/**
+ * @typedef {object} Preview
+ * @property {Part[]} parts
+ * @property {string} confirm What the button then says.
+ * @property {Record<string, unknown>} body The fields of the request that do exactly what is shown.
  */
 
 /** How long the news of a repair stays. */
@@ -64,6 +73,8 @@ class RepairDialog {
   #count;
   /** Workflows that start after the count are not among those that were confirmed. @type {number | undefined} */
   #countedAt;
+  /** What is shown for the present inputs. @type {Preview | undefined} */
+  #preview;
 
   /** @param {Repair} repair */
   constructor(repair) {
@@ -81,8 +92,11 @@ class RepairDialog {
   open() {
     this.#form.addEventListener("submit", (event) => {
       event.preventDefault();
-      this.#run();
+      const { preview } = this.#repair;
+      if (preview === undefined || this.#preview !== undefined) this.#run();
+      else this.#showPreview(preview);
     });
+    this.#form.addEventListener("input", () => this.#preview && this.#setPreview(undefined));
     addEventListener("hashchange", () => this.#isRunning || this.#dialog.close(), { signal: this.#stop.signal });
     // Escape stops a running repair, and leaves the dialog open to say how far the repair has got.
     this.#dialog.addEventListener("cancel", (event) => {
@@ -137,8 +151,29 @@ class RepairDialog {
     });
   }
 
+  /** @param {NonNullable<Repair["preview"]>} read */
+  async #showPreview(read) {
+    const typed = Object.fromEntries([...new FormData(this.#form)].map(([name, value]) => [name, `${value}`]));
+    this.#confirm.disabled = this.#fields.disabled = true;
+    try {
+      this.#setPreview(await read(typed));
+    } catch (error) {
+      this.#status.replaceChildren(errorBlock({ error: problemOf(error) }));
+    }
+    this.#confirm.disabled = this.#fields.disabled = false;
+    this.#back.focus();
+  }
+
+  /** @param {Preview | undefined} preview */
+  #setPreview(preview) {
+    this.#preview = preview;
+    this.#status.replaceChildren(...present(preview?.parts ?? []));
+    setText(this.#confirm, preview?.confirm ?? this.#repair.confirm ?? this.#repair.verb);
+  }
+
   #body() {
     const { body, request } = this.#repair;
+    if (this.#preview !== undefined) return { ...body, ...this.#preview.body };
     const filter = this.#filter;
     const typed = [...new FormData(this.#form)].filter(([, value]) => value !== "");
     if (request !== undefined) return { ...body, ...request(Object.fromEntries(typed.map(([k, v]) => [k, `${v}`]))) };
@@ -235,6 +270,7 @@ class RepairDialog {
     const toast = box("p", "toast", news?.(body, result) ?? `Done: ${verb.toLowerCase()} ${subject}`);
     const [status] = Object.keys(result.statuses ?? {});
     if (status !== undefined) toast.append(`. Status now: ${status}`);
+    if (result.hint !== undefined) toast.append(`. ${result.hint}`);
     if (result.paused) toast.append(`. The workflow is paused. ${UNTIL_RESUMED}`);
     byId("toasts").append(toast);
     setTimeout(() => toast.remove(), TOAST_MS);

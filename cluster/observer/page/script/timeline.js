@@ -9,7 +9,7 @@
 import { currentAddress } from "./address.js";
 import { sendButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
-import { count, dateAndTime, dayAndTime, duration, plural, span, timeOrDay } from "./format.js";
+import { count, dateAndTime, duration, localDate, plural, span, timeOrDay } from "./format.js";
 import { badge, box, card, errorBlock, facts, hasEnded, keyed, linkTo, pageLink, toneOf, when } from "./parts.js";
 import { skipButton, wakeButton, workflowButton } from "./repairs.js";
 import { TimeAxis } from "./time_axis.js";
@@ -74,7 +74,7 @@ export function nextAttemptText(next, isPaused, now) {
   if (next === undefined) return undefined;
   const leftMs = next - now;
   if (leftMs < 1_000) return "Next attempt is due now";
-  return `Next attempt in ${span(leftMs)}${leftMs < 60_000 ? "" : `, at ${dayAndTime(next, now)}`}`;
+  return `Next attempt in ${span(leftMs)}${leftMs < 60_000 ? "" : `, at ${localDate(next)}`}`;
 }
 
 /**

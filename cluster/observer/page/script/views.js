@@ -176,15 +176,19 @@ export class Views {
     if (!isCurrent() || read === undefined) return;
     const [troubles, known] = read;
     const { kinds } = known;
-    const has = {
-      workflows: kinds.some(({ type }) => type === "workflow"),
-      actors: kinds.some(({ type }) => type === "actor"),
+    const showsStore = known.data || known.control;
+    const hasWorkflows = kinds.some(({ type }) => type === "workflow");
+    const hasActors = kinds.some(({ type }) => type === "actor");
+    const tabs = {
+      workflows: showsStore && hasWorkflows,
+      actors: showsStore && hasActors,
       queues: kinds.some(({ hasQueue }) => hasQueue),
+      schedules: showsStore && hasWorkflows,
+      projections: hasActors,
     };
-    for (const [tab, isShown] of Object.entries({ ...has, schedules: has.workflows, projections: has.actors })) {
-      show(byId(`tab-${tab}`), isShown);
-    }
-    show(byId("find"), known.data || known.control);
+    for (const [tab, isShown] of Object.entries(tabs)) show(byId(`tab-${tab}`), isShown);
+    show(byId("find"), showsStore);
+    document.body.classList.toggle("hides-store", !showsStore);
     show(byId("navigation"), true);
     this.troubled = troubles.total;
     this.needingAttention = attentionCount(troubles);

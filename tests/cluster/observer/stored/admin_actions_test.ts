@@ -147,7 +147,7 @@ Deno.test("an admin's start or backfill with an unknown outcome is audited", asy
     assertMatch((await answer).body.error, /may still take effect/);
   }
   stall.resolve();
-  const range = { from: "1970-01-01T00:00:00.000Z", to: "1970-01-03T00:00:00.000Z" };
+  const range = { from: "1970-01-01T00:00:00.000Z", to: "1970-01-03T23:59:59.999Z" };
   assertEquals(one.record, [
     ["start order/1", { outcome: "unknown" }],
     ["backfill report/daily", { schedule: "daily", ...range, outcome: "unknown" }],
@@ -216,7 +216,7 @@ Deno.test("a backfill runs the scheduled times of a range, and refuses a range w
   await one.clock.advance(5_000);
   const done = await Array.fromAsync(one.entities.list(Reports, { status: "done" }));
   assertEquals([keys.length, done.map(({ key }) => key).sort()], [3, keys]);
-  const range = { from: "1970-01-01T00:00:00.000Z", to: "1970-01-03T00:00:00.000Z" };
+  const range = { from: "1970-01-01T00:00:00.000Z", to: "1970-01-03T23:59:59.999Z" };
   assertEquals(one.record, [["backfill report/daily", { schedule: "daily", ...range, runs: 3 }]]);
   assertEquals((await one.post({ ...BACKFILL, from: "1970-01-02 10:00", to: "1970-01-02 11:00" })).status, 409);
   for (const from of [undefined, "soon", "1970-02-01"]) {
