@@ -1,10 +1,10 @@
 /**
  * Postpones a workflow whose code may be killing each process that resumes it.
  *
- * Notes for every workflow would slow each start, so there are two stages. One `CrashNote` for a kind and a shard counts
- * the process as crashed while workflows of that kind are resuming. Only if a process finds such a crash does each
- * workflow get a note of its own. That note is cleared once the code has reacted to everything that is stored, so only
- * the workflows that never get that far become suspects. Steps count their own crashes.
+ * Notes for every workflow would slow each start, so there are two stages. One `CrashNote` for a kind and a shard
+ * counts the process as crashed while workflows of that kind are resuming. Only if a process finds such a crash does
+ * each workflow get a note of its own. That note is cleared once the code has reacted to everything that is stored, so
+ * only the workflows that never get that far become suspects. Steps count their own crashes.
  * @module
  */
 
@@ -106,7 +106,7 @@ export class Resumption {
     await note.commit;
   }
 
-  /** Records that this process has not crashed, and ends the wait. After progress, earlier crashes are forgotten too. */
+  /** Records that this process has not crashed, and ends the wait. Progress also clears the earlier crashes. */
   end({ hasProgressed }: { readonly hasProgressed: boolean }): void {
     this.#isEnded = true;
     this.#delay?.end();
