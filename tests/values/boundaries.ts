@@ -222,7 +222,7 @@ export const BOUNDARIES: Readonly<Record<string, Boundary>> = {
   // Within a process, the cause is the very object that was thrown.
   ...asked("a durable actor", vault, { cause: { unregistered: KEPT, invalid: KEPT } }),
   ...asked("a durable actor on another node", (c) => c.others.node.at(Vaults, c.key), {}),
-  ...asked("an in-memory entity on another node", (c) => c.others.node.at(Clerks, c.key), { reply: AS_JSON }),
+  ...asked("an in-memory entity on another node", (c) => c.others.node.at(Clerks, c.key), { reply: { NaN: KEPT } }),
   ...asked("another process", (c) => c.others.process, { detail: REMOTE_DETAIL }),
   ...asked("a thread", (c) => c.others.thread, { detail: REMOTE_DETAIL }),
 
