@@ -117,13 +117,13 @@ export class Fleet {
       return this.end(member);
     }
     const isApart = this.ids.includes(FRONT) && !knowsCluster(member);
+    if (isApart) this.#scene.note(`${id} starts apart`);
     // A known limit: a lone seed can claim a moving shard in the store, which costs its states as a kill would.
     if (isApart && this.#store !== undefined) this.#workload.lives.recordKill();
-    // A known limit: after a kill, the others take the lone seed for its ended run, and claim its shards as well.
-    // A partition hides a leave from them, with the same result.
+    // A known limit: nodes that have not heard of a restart take the node for its ended run, and claim its shards.
     const earlierRun = this.all.findLast((earlier) => earlier.id === id && earlier !== member);
-    const followsKill = earlierRun !== undefined && (earlierRun.wasKilled || this.#scene.level === "partitions");
-    if (isApart && this.#store !== undefined && followsKill) this.markAway(id, { isUnfenced: true });
+    const isUnheard = (isApart && earlierRun?.wasKilled) || this.#workload.writes.isCut(id);
+    if (this.#store !== undefined && earlierRun !== undefined && isUnheard) this.markAway(id, { isUnfenced: true });
     member.wasApart = isApart && this.#store === undefined;
     if (member.wasApart) this.#scene.apart.add(member);
     // A known limit: a node that joins the lone seed forms a second cluster with it, which is a split.

@@ -50,6 +50,8 @@ async function disturb(fleet: Fleet, workload: Workload): Promise<void> {
   await fleet.start(hasSingleSeed ? SEED : FRONT);
   await sim.until(() => fleet.up.length === 1);
   await fleet.start(hasSingleSeed ? FRONT : undefined);
+  // Otherwise the next node could count as apart, which would excuse much of the history.
+  if (hasSingleSeed) await sim.until(() => fleet.up.length === 2);
   await fleet.start();
   await sim.advance(2_000);
   for (let count = 0; count < DISTURBANCE_COUNT; count++) {
