@@ -7,6 +7,7 @@ import { type Due, Heap, isDueBefore } from "../../../base/data/heap.ts";
 import type { Mailbox } from "../../../runtime/mailbox.ts";
 import { AT_START, type TimerRow, type Turn } from "../../store/turn.ts";
 import { TIMERS_PER_ACTOR_MAX } from "../limits.ts";
+import { isNumbered, NumberedTimers } from "./numbered_timers.ts";
 
 interface QueuedTimer extends Due {
   readonly timer: TimerRow;
@@ -24,6 +25,8 @@ export interface Arrival {
 
 /** An in-memory copy of the actor's stored timers, so that due timers can run before a later message. */
 export class ActorTimers {
+  /** Undefined until the actor has two unnamed timers of one type. */
+  numbered: NumberedTimers | undefined;
   readonly #byName: Map<string, TimerRow> = new Map();
   /** The timers by due time. Replaced, cancelled and skipped timers are removed lazily. */
   readonly #queue: Heap<QueuedTimer> = new Heap<QueuedTimer>(isDueBefore);
@@ -71,6 +74,7 @@ export class ActorTimers {
   /** Replaces all timers by those that were read from the store. Timers that were marked by `skip` stay marked. */
   reset(timers: readonly TimerRow[]): void {
     this.#byName.clear();
+    this.numbered = undefined;
     this.#queuedArrival = undefined;
     for (const timer of timers) this.#set(timer);
   }
@@ -89,11 +93,13 @@ export class ActorTimers {
   apply({ isDeleted, timers }: Turn): void {
     if (isDeleted) {
       this.#byName.clear();
+      this.numbered = undefined;
       this.#skippedDueTimes = this.#failures = undefined;
     }
     timers?.forEach((timer, name) => {
       this.#skippedDueTimes?.delete(name);
       this.#failures?.delete(name);
+      if (this.numbered !== undefined && this.#byName.has(name)) this.numbered.delete(this.#byName.get(name)!);
       if (timer === undefined) this.#byName.delete(name);
       else this.#set(timer);
     });
@@ -131,6 +137,7 @@ export class ActorTimers {
 
   #set(timer: TimerRow): void {
     this.#byName.set(timer.name, timer);
+    if (isNumbered(timer)) (this.numbered ??= new NumberedTimers()).add(timer);
     if (timer.dueAt === AT_START) return;
     if (this.#queue.size > 2 * this.#byName.size) this.#queue.retain((queued) => this.#isStillScheduled(queued));
     this.#queue.push({ dueAt: timer.dueAt, order: this.#nextOrder++, timer });

@@ -69,17 +69,22 @@ function checkDelay(history: Judged, { id, now }: Entry, dueAt: number, replicas
 export function checkTimers(history: Judged, sent: readonly Sent[], log: StoredLog, replicas: Replicas): void {
   const requests = new Map(sent.map((request) => [request.id, request]));
   const pending = new Map<string, Timer & { readonly id: string; readonly dueAt: number }>();
-  const slotOf = ({ isAsync, name }: Timer) => `${isAsync} ${name}`;
+  // The messages of two requests differ, so their unnamed timers do not replace each other.
+  const slotOf = ({ isAsync, name }: Timer, id: string) => `${isAsync} ${name ?? `unnamed ${requestOf(id)}`}`;
   const set = (timer: Timer, id: string, now: number) => {
-    if (timer.ms === null || timer.fate === "reject") pending.delete(slotOf(timer));
-    else pending.set(slotOf(timer), { ...timer, id, dueAt: now + timer.ms });
+    if (timer.ms === null) {
+      for (const [slot, { isAsync, name }] of pending) {
+        if (isAsync === timer.isAsync && name === timer.name) pending.delete(slot);
+      }
+    } else if (timer.fate === "reject") pending.delete(slotOf(timer, id));
+    else pending.set(slotOf(timer, id), { ...timer, id, dueAt: now + timer.ms });
   };
   for (const entry of log.entries) {
     const { id: entryId, now } = entry;
     const { id, change, calls } = requests.get(entryId.replace(/\.timer(\.again)?$/, "")) ?? {};
     if (id === undefined || change === undefined) continue;
     if (entryId !== id) {
-      const timer = pending.get(slotOf(change.timer!));
+      const timer = pending.get(slotOf(change.timer!, entryId));
       history.cover("a timer fires once", "no timer is early");
       if (timer?.id !== entryId) return history.violate("a timer fires once", `${entryId} was not pending`, id);
       if (now < timer.dueAt - replicas.skewMsAt(now - STORE_EPOCH)) {
@@ -87,7 +92,7 @@ export function checkTimers(history: Judged, sent: readonly Sent[], log: StoredL
       } else if (now < timer.dueAt) history.excuse("the nodes' estimates of the time differ");
       const driftMs = replicas.setup.clocks === "drifting" ? timer.ms! / Math.min(...CLOCK_SPEEDS) - timer.ms! : 0;
       checkDelay(history, entry, timer.dueAt + driftMs, replicas);
-      pending.delete(slotOf(timer));
+      pending.delete(slotOf(timer, entryId));
       if (timer.isRepeated) set({ ...timer, isRepeated: false }, `${entryId}.again`, now);
       continue;
     }

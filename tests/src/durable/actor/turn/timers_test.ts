@@ -32,6 +32,37 @@ Deno.test("timers of one type are told apart by their names, also after a restar
   assertEquals(await process.notes("a"), ["z", "x again", "unnamed"]);
 });
 
+Deno.test("an unnamed timer replaces only one with an equal message, also after a restart", async () => {
+  const store = new AuditedStore();
+  {
+    await using process = await Process.start(store);
+    await process.act("a", (ctx) => ["a", "b", "c", "b"].forEach((text) => ctx.runLater(100, note(text))));
+  }
+  await using process = await Process.start(store);
+  await process.act("a", (ctx) => ctx.runLater(400, { text: "b", type: "note" }));
+  await process.act("a", (ctx) => ctx.runLater(50, { text: "a", type: "note" }));
+  await process.act("a", (ctx) => ctx.runLater(300, note("d")));
+  await process.clock.advance(200);
+  await process.act("a", (ctx) => ctx.runLater(500, note("d")));
+  await process.clock.advance(1_000);
+  assertEquals(await process.notes("a"), ["a", "c", "b", "d"]);
+});
+
+Deno.test("cancelLater() without a name cancels all unnamed timers of the type, and no named one", async () => {
+  await using process = await Process.start(new AuditedStore());
+  await process.act("a", (ctx) => {
+    for (const text of ["a", "b", "c"]) ctx.runLater(100, note(text));
+    ctx.runLater(100, note("named"), { name: "seat#2" });
+  });
+  await process.act("a", (ctx) => {
+    ctx.runLater(100, note("d"));
+    ctx.cancelLater("note");
+    for (const text of ["b", "c", "b"]) ctx.runLater(text === "b" ? 200 : 300, note(text));
+  });
+  await process.clock.advance(1_000);
+  assertEquals(await process.notes("a"), ["named", "b", "c"]);
+});
+
 Deno.test("runLater() with a negative delay fires immediately", async () => {
   await using process = await Process.start(new AuditedStore());
   await process.act("a", (ctx) => ctx.runLater(-HOUR, note("late")));
