@@ -2,6 +2,7 @@
 
 await import("../support/quiet.ts");
 await import("../src/durable/actor/state/snapshots_test.ts");
+await import("../src/durable/actor/upgrade/renames_test.ts");
 await import("../src/durable/core/running_test.ts");
 await import("../src/durable/guarantees_test.ts");
 await import("../src/durable/host/heap_test.ts");
