@@ -122,7 +122,6 @@ export class Disturbances {
     const victim = this.#scene.random.pick(candidates);
     if (this.#fleet.hosts.length < 2) return;
     this.#workload.lives.recordKill();
-    victim.wasKilled = true;
     this.#fleet.end(victim, { isFast: this.#scene.random.chance(0.7) });
     if (this.#scene.random.chance(0.5)) await this.#fleet.start(victim.id);
   }

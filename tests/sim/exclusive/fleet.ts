@@ -19,7 +19,6 @@ export interface FleetNode extends Incarnation {
   readonly node: ClusterNode;
   system?: ActorSystem;
   entities?: Entities;
-  wasKilled?: true;
 }
 
 /** All nodes that a history has started. */
@@ -120,10 +119,6 @@ export class Fleet {
     if (isApart) this.#scene.note(`${id} starts apart`);
     // A known limit: a lone seed can claim a moving shard in the store, which costs its states as a kill would.
     if (isApart && this.#store !== undefined) this.#workload.lives.recordKill();
-    // A known limit: nodes that have not heard of a restart take the node for its ended run, and claim its shards.
-    const earlierRun = this.all.findLast((earlier) => earlier.id === id && earlier !== member);
-    const isUnheard = (isApart && earlierRun?.wasKilled) || this.#workload.writes.isCut(id);
-    if (this.#store !== undefined && earlierRun !== undefined && isUnheard) this.markAway(id, { isUnfenced: true });
     member.wasApart = isApart && this.#store === undefined;
     if (member.wasApart) this.#scene.apart.add(member);
     // A known limit: a node that joins the lone seed forms a second cluster with it, which is a split.

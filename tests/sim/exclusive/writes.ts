@@ -36,10 +36,6 @@ export class Writes {
     this.#scene = scene;
   }
 
-  isCut(id: string): boolean {
-    return this.#scene.sim.now < (this.#cutUntilMs.get(id) ?? 0);
-  }
-
   recordCut(ids: readonly string[], untilMs: number): void {
     for (const id of ids) this.#cutUntilMs.set(id, Math.max(untilMs, this.#cutUntilMs.get(id) ?? 0));
   }

@@ -161,6 +161,7 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   readonly id: string;
   readonly #context: ShardContext;
   #node: string | undefined;
+  #run: number | undefined;
   #version = 0;
 
   constructor(storeState: MemoryStoreState, id: string, setting: ShardContext) {
@@ -174,14 +175,16 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
     return { kind, index, epoch: this.owner.epoch, owner: this.#node, version: this.#version };
   }
 
-  async take(node: string, { over, version = 0, isNewest = false }: TakeConditions = {}): Promise<TakeResult> {
+  async take(node: string, { over, run, version = 0, isNewest = false }: TakeConditions = {}): Promise<TakeResult> {
     const { epoch } = this.owner;
     const { lives, timeline } = this.#context;
     const isOwned = this.#node !== undefined && this.#node !== node && epoch !== over && lives(this.#node);
     if (isOwned || (version < this.#version && !isNewest)) {
-      return { owner: isOwned ? this.#node : undefined, epoch, version: this.#version };
+      const ofRun = this.#run === undefined ? {} : { ownerRun: this.#run };
+      return { owner: isOwned ? this.#node : undefined, ...ofRun, epoch, version: this.#version };
     }
     this.#node = node;
+    this.#run = run;
     this.#version = Math.max(this.#version, version);
     return { version: this.#version, claim: { ...await this.claim(), timeline } };
   }

@@ -53,6 +53,15 @@ rule(
   },
 );
 
+rule("take() of a shard in memory returns the run of its owner's latest claim", async ({ store }) => {
+  const shard = store.shard("room", 0);
+  await store.renewLease("a");
+  for (const run of [2 ** 52, 7]) {
+    const { claim } = await shard.take("a", { isInMemory: true, run });
+    assertEquals(await shard.take("b"), { owner: "a", ownerRun: run, epoch: claim!.epoch, version: 0 });
+  }
+});
+
 rule(
   "A node that takes its own shard again gets a new epoch, and the old epoch is fenced",
   async ({ store }) => {
