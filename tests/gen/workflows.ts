@@ -72,7 +72,6 @@ await import("../src/durable/workflow/run/parking_rule_test.ts");
 await import("../src/durable/workflow/run/parking_test.ts");
 await import("../src/durable/workflow/run/reactions_test.ts");
 await import("../src/durable/workflow/run/reports_test.ts");
-await import("../src/durable/workflow/run/slot_state_test.ts");
 await import("../src/durable/workflow/run/weight_test.ts");
 await import("../src/durable/workflow/steps/actor_calls_test.ts");
 await import("../src/durable/workflow/steps/attempt_waits_test.ts");

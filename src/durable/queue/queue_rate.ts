@@ -6,7 +6,7 @@
 import type { AnyDurable } from "../actor/durable_actor.ts";
 import { Collection } from "../collection/collection.ts";
 import { ROWS_PER_READ_MAX } from "../collection/limits.ts";
-import { ADMISSIONS_PER_TURN_MAX } from "./limits.ts";
+import { CHORES_PER_TURN_MAX } from "./limits.ts";
 import type { Limits } from "./options.ts";
 import { isSameJson, type OverrideRecord } from "./overrides.ts";
 
@@ -36,11 +36,19 @@ export class QueueRate {
     this.#admissions = new Collection(actor, "admissions");
   }
 
-  /** The time from which the rate allows the next admission. */
+  /** The time from which the rate allows the next admission, which is 0 if the window has room. */
   get allowedAt(): number {
     const { rated, limits: { rate } } = this.#queueState();
-    if (rate === undefined || rated < rate.count) return -Infinity;
-    return (this.#admissions.get(rated - rate.count) ?? -Infinity) + rate.per;
+    if (rate === undefined || rated < rate.count) return 0;
+    return (this.#admissions.get(rated - rate.count) ?? -rate.per) + rate.per;
+  }
+
+  /** Loads the times that decide about the next `count` admissions, in one read. */
+  load(count: number): void {
+    const { rated, limits: { rate } } = this.#queueState();
+    if (rate === undefined) return;
+    const numbers = Array.from({ length: Math.min(count, rate.count) }, (_, at) => rated - rate.count + at);
+    this.#admissions.getMany(numbers.filter((number) => number >= 0));
   }
 
   /** Counts an admission or a retry at the time `at` against the rate limit, if there is one. */
@@ -53,7 +61,7 @@ export class QueueRate {
     this.#admissions.set(queueState.rated++, at);
     // Delete a few surplus rows. A controller that lowers the rate repeatedly would otherwise leave rows behind each
     // time.
-    for (let count = 0; count < ADMISSIONS_PER_TURN_MAX && queueState.surplusFrom !== undefined; count++) {
+    for (let count = 0; count < CHORES_PER_TURN_MAX && queueState.surplusFrom !== undefined; count++) {
       if (queueState.surplusFrom >= expired) queueState.surplusFrom = undefined;
       else this.#admissions.delete(queueState.surplusFrom++);
     }

@@ -8,7 +8,6 @@ import * as fc from "fast-check";
 import { Rejection } from "../../../mod.ts";
 import { type Entities, type StepContext, workflow, type WorkflowCode } from "../../../src/durable/mod.ts";
 import { killEverywhere } from "../../support/audited.ts";
-import { forceWindow } from "../../src/durable/queue/open_window.ts";
 import { alarmOf, HOUR, sample } from "../../src/durable/workflow/stories.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { asyncProperty, type Property } from "../property.ts";
@@ -114,7 +113,6 @@ export const CONCURRENCY: Property = asyncProperty(
   PLANS,
   async ({ queue, options, jobs, requests: planned }) => {
     using _quiet = recordLog();
-    using _open = forceWindow();
     const toEach = (verb: typeof VERBS[number]) => KEYS.map((key) => [verb, key] as const);
     const requests = [...toEach("start"), ...planned, ["resumeQueue", ""] as const, ...toEach("resume")];
     let [world, next] = [new World(), 0];

@@ -7,7 +7,6 @@ import { assert, assertEquals } from "@std/assert";
 import * as fc from "fast-check";
 import { workflow } from "../../../src/durable/mod.ts";
 import { killEverywhere } from "../../support/audited.ts";
-import { forceWindow } from "../../src/durable/queue/open_window.ts";
 import { alarmOf, HOUR, sample } from "../../src/durable/workflow/stories.ts";
 import { asyncProperty, type Property } from "../property.ts";
 
@@ -40,7 +39,6 @@ export const QUEUES: Property = asyncProperty(
   10,
   PLANS,
   async ({ queue, requests: planned }) => {
-    using _open = forceWindow();
     const requests = [...planned, "resume" as const];
     const begun = new Map<string, { group: string; at: number }>();
     let hour = 0;

@@ -20,6 +20,7 @@ import {
 } from "../store.ts";
 import { storeTime } from "../store_time.ts";
 import { MemoryCodeVersions } from "./code_versions.ts";
+import { MemoryJobs } from "./jobs.ts";
 import { newestRuns, tallyOf } from "./runs.ts";
 import { MemoryShard, type MemoryStoreState } from "./shard.ts";
 
@@ -32,6 +33,7 @@ export class SharedMemory implements SharedStore {
   readonly #timeline: string = newClaimId();
   readonly #shards: Map<string, OwnedMemoryShard> = new Map();
   readonly #codeVersions: MemoryCodeVersions = new MemoryCodeVersions();
+  readonly #jobs: MemoryJobs = new MemoryJobs();
   /** Each node's last heartbeat. */
   readonly #heartbeats: Map<string, { readonly id: string; readonly at: number }> = new Map();
   #heartbeatCount = 0;
@@ -47,7 +49,8 @@ export class SharedMemory implements SharedStore {
     let shard = this.#shards.get(id);
     if (shard === undefined) {
       const lives = (node: string) => this.#isAlive(node);
-      shard = new OwnedMemoryShard(this.#storeState, id, { kind, index, timeline: this.#timeline, lives });
+      const context = { kind, index, timeline: this.#timeline, lives, jobs: this.#jobs };
+      shard = new OwnedMemoryShard(this.#storeState, id, context);
       this.#shards.set(id, shard);
     }
     return shard;
@@ -148,11 +151,12 @@ export class SharedMemory implements SharedStore {
   }
 }
 
-/** A shard's identity, its store's timeline, and a liveness check for nodes. */
+/** A shard's identity, its store's timeline and jobs, and a liveness check for nodes. */
 interface ShardContext {
   readonly kind: string;
   readonly index: number;
   readonly timeline: string;
+  readonly jobs: MemoryJobs;
   readonly lives: (node: string) => boolean;
 }
 
@@ -165,7 +169,7 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   #version = 0;
 
   constructor(storeState: MemoryStoreState, id: string, setting: ShardContext) {
-    super(storeState, id);
+    super(storeState, id, setting.jobs);
     this.id = id;
     this.#context = setting;
   }

@@ -84,8 +84,21 @@ const FORMAT_3: readonly string[] = [
   `create trigger run_deleted after delete on run when old.tags <> '[]' begin ${DELETE_TAGS} end`,
 ];
 
-/** The tables stay as they are. The number keeps out earlier releases, which would misread the rows. */
-const FORMAT_6: readonly string[] = [];
+const FORMAT_6: readonly string[] = [
+  // The unfinished workflows of queues. Group names and lenders are JSON.
+  `create table job(serial integer primary key, stream text not null, kind text not null, state text not null,
+    group_name text not null, priority real not null, place integer not null, run integer not null,
+    version integer not null, since integer not null, lender text not null, group_lender text not null,
+    flags integer not null)`,
+  "create unique index job_of on job(stream)",
+  // Each index ends with `serial`, which is the row id.
+  "create index job_of_group on job(kind, state, group_name, priority, place)",
+  "create index job_heads on job(kind, state, priority, group_name) where state in ('new', 'waiting', 'ready')",
+  "create index job_lender on job(lender, kind, priority) where state = 'waiting' and lender <> ''",
+  "create index job_group_lender on job(group_lender, kind, priority) where state = 'waiting' and group_lender <> ''",
+  // The term of the dispatcher that may grant the slots of a kind.
+  "create table dispatcher(kind text primary key, term text not null) without rowid",
+];
 
 /**
  * The statements at index `n` take a file from format `n` to the next. An empty file has format 0. Only PostgreSQL has

@@ -4,6 +4,7 @@
  */
 
 import type { ActorWrites } from "../batch.ts";
+import { jobValuesOf } from "../job_sql.ts";
 import type { RowWrites } from "../rows.ts";
 import { NO_TAGS } from "../runs.ts";
 import { DELETED, kindOf } from "../turn.ts";
@@ -102,6 +103,11 @@ export function addWrites(transaction: TransactionEncoder, entityId: string, wri
   if (writes.run !== undefined) {
     const { status, version, startedAt = "", endedAt = "", text, tags = NO_TAGS } = writes.run;
     transaction.add("putRun", entityId, kindOf(entityId), status, version, startedAt, endedAt, text, tags);
+  }
+  if (writes.job === null) transaction.add("deleteJob", entityId);
+  else if (writes.job !== undefined) {
+    transaction.add("deleteEarlierJob", entityId, writes.job.run);
+    transaction.add("putJob", entityId, kindOf(entityId), ...jobValuesOf(writes.job));
   }
   writes.collections?.forEach((rows, name) => addRows(transaction, entityId, name, rows));
   for (const { id, content, answer, at, until } of answered.values()) {

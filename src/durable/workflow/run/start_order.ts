@@ -8,7 +8,6 @@ import { waitAtMost } from "../../../base/waiting/delay.ts";
 import { ignore } from "../../../base/waiting/ignore.ts";
 import type { AnyMessage } from "../../../message.ts";
 import type { TellPacer } from "../../host/features.ts";
-import type { OperationRoutes } from "../../host/routes.ts";
 import type { Shard } from "../../host/shard.ts";
 import { kindOf } from "../../store/turn.ts";
 import type { Call, Start, Watch } from "../journal/requests.ts";
@@ -24,9 +23,8 @@ interface StartChain {
 }
 
 /** Paces the starts of workflows that the outbox of a shard delivers. */
-export class StartOrder implements Pick<TellPacer, "deliver"> {
+export class StartOrder implements TellPacer {
   readonly #shard: Shard;
-  readonly #routes: OperationRoutes | undefined;
   readonly #chains: Map<string, StartChain> = new Map();
   /**
    * The kinds whose starts need no ordering. A kind may be hosted only on other nodes, where this node cannot see its
@@ -34,10 +32,8 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
    */
   readonly #unorderedKinds: Set<string> = new Set();
 
-  /** `routes` reach the other shards, if the store is shared. */
-  constructor(shard: Shard, routes: OperationRoutes | undefined) {
+  constructor(shard: Shard) {
     this.#shard = shard;
-    this.#routes = routes;
   }
 
   /** Calls `send`, after the sender's earlier workflow starts if order matters, and resolves with the reply. */
@@ -45,7 +41,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
     const sender = senderOf(message);
     if (sender === undefined) return send();
     const kind = kindOf(target);
-    if (this.#routes !== undefined) {
+    if (this.#shard.isShared) {
       if (this.#unorderedKinds.has(kind)) return this.#sendAndNoteOrdering(kind, send);
       return this.#sendInOrder(`${kind} ${sender}`, undefined, () => this.#sendAndNoteOrdering(kind, send), target);
     }
@@ -75,7 +71,7 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
       resolve();
     };
     if (target === undefined || chain.isBroken || this.#unorderedKinds.has(kindOf(target))) next();
-    else this.#hasJoined(target, reply).then((hasJoined) => chain.isBroken = !hasJoined).then(next);
+    else this.#hasJoined(reply).then((hasJoined) => chain.isBroken = !hasJoined).then(next);
     return await reply;
   }
 
@@ -86,14 +82,10 @@ export class StartOrder implements Pick<TellPacer, "deliver"> {
     return reply;
   }
 
-  /** Waits until the workflow is enqueued, if its queue keeps order. Returns `false` on a timeout. */
-  async #hasJoined(target: string, reply: Promise<unknown>): Promise<boolean> {
+  /** Waits until a start is stored, and with it the job. Returns `false` on a timeout or a failure. */
+  async #hasJoined(reply: Promise<unknown>): Promise<boolean> {
     let hasJoined = false;
-    const joined = { name: "joined", ms: QUEUE_JOIN_MS } as const;
-    const joining = reply.then(async (startReply) => {
-      hasJoined = startReply !== "in order" || await this.#routes!.operate(target, joined) === true;
-    });
-    await waitAtMost(this.#shard.clock, QUEUE_JOIN_MS, joining);
+    await waitAtMost(this.#shard.clock, QUEUE_JOIN_MS, reply.then(() => hasJoined = true));
     return hasJoined;
   }
 }

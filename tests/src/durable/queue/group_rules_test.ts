@@ -1,6 +1,6 @@
 // The option `group` of `limitQueue`, `pauseQueue`, `resumeQueue` and `queue`.
 
-import { assertEquals, assertGreater, assertLess, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertLess, assertRejects } from "@std/assert";
 import { ROWS_PER_READ_MAX } from "../../../../src/durable/collection/limits.ts";
 import { type Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { QUEUE_SEARCH_MAX, QUEUE_SWEEP_ROWS } from "../../../../src/durable/queue/limits.ts";
@@ -59,7 +59,7 @@ test("one group can have a rate in a queue without groupRate", () => {
   });
 });
 
-test("short jobs are not pre-admitted beyond their group's own rate", () => {
+test("short jobs do not exceed their group's own rate", () => {
   const meter = new Meter();
   const code: Code = (tenant, { step }) => step("work", () => meter.work(tenant, 10));
   return meter.live({ concurrency: 2 }, async (entities, clock) => {
@@ -164,7 +164,7 @@ test("with a concurrency, a group's timed pause holds its retries and children u
   }, code);
 });
 
-test("without a concurrency, the children of a paused group's running job continue", () => {
+test("a group's pause also holds the children of its running job, without a concurrency", () => {
   const meter = new Meter();
   const code: Code = async (tenant, { call, key, step }) => {
     await step("work", () => meter.work(tenant));
@@ -174,6 +174,9 @@ test("without a concurrency, the children of a paused group's running job contin
     await at(entities, "parent").start("a");
     await clock.advance(SECOND / 2);
     await entities.pauseQueue(Jobs, { group: "a" });
+    await clock.advance(MINUTE);
+    assertEquals(meter.count(), 1);
+    await entities.resumeQueue(Jobs, { group: "a" });
     await clock.advance(MINUTE);
     assertEquals((await at(entities, "parent").status()).kind, "done");
   }, code);
@@ -187,12 +190,14 @@ test("a group's timed pause and its override survive a kill at any commit", asyn
       await entities.limitQueue(Jobs, { groupRate: { count: 1, per: HOUR } }, { group: "a" });
       await entities.pauseQueue(Jobs, { group: "a", until: new Date(2 * HOUR) });
       for (const key of ["first", "second"]) await at(entities, key).start("a");
-      assertEquals([await at(entities, "first").result(), await at(entities, "second").result()], [2, 3]);
+      const hours = [await at(entities, "first").result(), await at(entities, "second").result()].join();
+      // A kill between the booking of a job and its grant leaves that hour unused.
+      assert(["2,3", "2,4", "3,4"].includes(hours), hours);
     },
   }, sample());
 });
 
-test("pre-admitted jobs obey the pause of their group, and a lowered concurrency", async () => {
+test("short jobs obey the pause of their group, and a lowered concurrency", async () => {
   for (const change of ["pause", "limit"]) {
     const meter = new Meter();
     await play(async ({ entities, clock }) => {

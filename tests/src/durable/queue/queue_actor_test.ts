@@ -71,10 +71,22 @@ test("a queue runs no more than its limit, in the order of the starts", () =>
     assertEquals([most, order], [2, "t0 t1 t2 t3 t4"]);
   }));
 
-test("queue groups are served round-robin, and a lower priority number goes first", () => {
+test("queue groups are served round-robin, and a lower priority number goes first", async () => {
   const [a, b] = [{ group: "a", ms: MINUTE }, { group: "b", ms: MINUTE }];
   const tasks = { a1: a, a2: a, a3: a, late: { ...b, priority: 0.5 }, b1: b, b2: b, urgent: { ...a, priority: -1 } };
-  return story(byTask({ limit: 1 }), tasks, ({ order }) => assertEquals(order, "a1 urgent b1 a2 b2 a3 late"));
+  const world = new World();
+  await world.live(byTask({ limit: 1 }), async (entities) => {
+    await startAll(entities, tasks);
+    await world.clock.advance(HOUR);
+  });
+  assertEquals(world.record.order, "a1 urgent b1 a2 b2 a3 late");
+  // After a restart, the groups begin a new round.
+  await story(byTask({ limit: 1 }), tasks, ({ order }) => {
+    assertEquals([order.replaceAll(/ b\d/g, ""), order.replaceAll(/a\d /g, "")], [
+      "a1 urgent a2 a3 late",
+      "urgent b1 b2 late",
+    ]);
+  });
 });
 
 test("a groupLimit of 1 is a mutex that holds up no other group", () => {
@@ -288,7 +300,7 @@ test("the status of a workflow and of its queue say who waits, and for how long"
     assertEquals(await entities.at(Tasks, "b").start({}), false);
     assertEquals(await entities.queue(Tasks), {
       ...{ limit: 1, groupLimit: Infinity, running: 1, waiting: 1, oldestMs: MINUTE, runningKeys: ["a"] },
-      groups: [{ name: "x", running: 1, waiting: 0 }, { name: "y", running: 0, waiting: 1 }],
+      groups: [{ name: "y", running: 0, waiting: 1 }, { name: "x", running: 1, waiting: 0 }],
     });
     await assertRejects(() => entities.queue(Pauses), TypeError, "not hosted with the option queue");
   });

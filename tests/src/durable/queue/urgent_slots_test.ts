@@ -64,7 +64,7 @@ test("a gate waits for the senders of its last commit, unless a turn is urgent a
   }, { urgent: false, ordinary: true, exclusive: true });
 });
 
-test("the three commits that pass on a slot of a limit are urgent, and none of a groupLimit", async () => {
+test("the two commits that pass on a slot of a limit are urgent, and none of a groupLimit", async () => {
   async function urgentCommits(queue: QueueOptions<unknown>): Promise<number> {
     const clock = new ManualClock();
     let count = 0;
@@ -85,6 +85,6 @@ test("the three commits that pass on a slot of a limit are urgent, and none of a
     await clock.advance(1_000);
     return urgent;
   }
-  assertEquals(await urgentCommits({ limit: 1 }), 3);
+  assertEquals(await urgentCommits({ limit: 1 }), 2);
   assertEquals(await urgentCommits({ group: () => "all", groupLimit: 1 }), 0);
 });

@@ -7,10 +7,14 @@ import { type RunChange, type RunRange, STATUSES } from "../../../../src/durable
 import { type DueTimer, type ExclusiveStore, isLastPage } from "../../../../src/durable/store/store.ts";
 import { DELETED, type IdempotencyRecord, type TellRow, type Turn } from "../../../../src/durable/store/turn.ts";
 import { batch, event, state, turn, Writer } from "../engines.ts";
+import { JOB_RULES } from "./job_rules.ts";
 import { ROW_RULES } from "./row_rules.ts";
 
 /** The contract tests of `ExclusiveStore`: each rule and its check. */
-export const STORE_RULES: [sentence: string, check: (engine: ExclusiveStore) => Promise<void>][] = [...ROW_RULES];
+export const STORE_RULES: [sentence: string, check: (engine: ExclusiveStore) => Promise<void>][] = [
+  ...ROW_RULES,
+  ...JOB_RULES,
+];
 
 function rule(...rule: typeof STORE_RULES[number]): void {
   STORE_RULES.push(rule);

@@ -1,10 +1,14 @@
 /**
- * The migration from format 5 to format 6, which locks out the replicas and `Caller`s of all earlier formats.
+ * The migration from format 5 to format 6, which adds the tables of queues, and locks out the replicas and `Caller`s of
+ * all earlier formats.
  *
  * Such a process may have opened the store before the migration, so a check at `open` is not enough. Its heartbeats,
  * reads, commits, claims and rows for the inbox all fail with the same error. Users' own SQL keeps working.
  * @module
  */
+
+import { commitFunction } from "./commit_function.ts";
+import { JOB_TABLES, READ_JOBS_FUNCTION } from "./jobs.ts";
 
 /**
  * Precedes the verb in a call of `cinema.post`. Users grant that function by its name, so it can neither be renamed nor
@@ -67,9 +71,28 @@ begin
   end loop;
 end $inbox$;`;
 
+/** The commit function gets further arguments, so it is created anew. */
+const QUEUES = `${JOB_TABLES}
+${READ_JOBS_FUNCTION}
+drop function cinema.commit_6;
+${commitFunction(6)}
+-- Whoever could write to the store can use what is new.
+do $grants$
+declare
+  writer text;
+begin
+  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
+    from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
+  loop
+    execute 'grant select, insert, update, delete on cinema.job, cinema.dispatcher to ' || writer;
+    execute 'grant execute on function cinema.commit_6, cinema.read_jobs to ' || writer;
+  end loop;
+end $grants$;`;
+
 /** No node has a lease while it runs; see `upgrade.ts`. */
 export const FORMAT_6: string = [
   RENAME_FUNCTIONS,
+  QUEUES,
   REFUSE_LEASES,
   FORGET_REPLICAS,
   END_CLAIMS,

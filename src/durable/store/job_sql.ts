@@ -1,0 +1,105 @@
+/**
+ * What the two SQL stores share of the `job` table: the encoding of its rows, and the query that counts them.
+ * @module
+ */
+
+import { ADMITTED_STATES, type JobCensus, type JobCounts, type JobRow, type JobState, type StoredJob } from "./jobs.ts";
+import { keyOf } from "./turn.ts";
+
+/** The columns that a journal writes, in the order of {@linkcode jobValuesOf}. */
+export const JOB_COLUMNS: readonly string[] = [
+  ...["state", "group_name", "priority", "place", "run", "version", "since", "lender", "group_lender", "flags"],
+];
+
+/** The columns that {@linkcode jobFrom} reads. */
+export const JOB_FIELDS: string = [...JOB_COLUMNS, "serial", "stream"].join(", ");
+
+const RATED = 1;
+const DISMISSED = 2;
+
+/** A user's name as a column has it. As JSON, it has no tab, line break, `\0` or lone surrogate. None is empty. */
+export function storedName(name: string | undefined): string {
+  return name === undefined ? "" : JSON.stringify(name);
+}
+
+export function jobValuesOf(job: JobRow): (string | number)[] {
+  const { state, group, priority, place = 0, run, version, since = run, lender, groupLender } = job;
+  const flags = (job.isRated ? RATED : 0) | (job.isDismissed ? DISMISSED : 0);
+  const lenders = [storedName(lender), storedName(groupLender)];
+  return [state, storedName(group), priority, place, run, version, since, ...lenders, flags];
+}
+
+/** Reads the columns {@linkcode JOB_FIELDS}. */
+export function jobFrom(row: readonly unknown[]): StoredJob {
+  const [state, group, priority, place, run, version, since, lender, groupLender, flags, serial, entityId] = row;
+  const isReady = state === "ready";
+  return {
+    key: keyOf(entityId as string),
+    serial: Number(serial),
+    state: state as JobState,
+    group: JSON.parse(group as string),
+    priority: Number(priority),
+    place: isReady ? Number(place) : undefined,
+    run: Number(run),
+    version: Number(version),
+    since: isReady ? Number(since) : undefined,
+    lender: lender === "" ? undefined : JSON.parse(lender as string),
+    groupLender: groupLender === "" ? undefined : JSON.parse(groupLender as string),
+    isRated: Number(flags) & RATED ? true : undefined,
+    isDismissed: Number(flags) & DISMISSED ? true : undefined,
+  };
+}
+
+/** SQL expressions for the inputs of {@linkcode censusSql}. */
+export interface CensusSources {
+  /** A table with a `where` clause, which selects the jobs to count. */
+  readonly jobs: string;
+  /** A query for the stored names of the groups that are asked for. */
+  readonly named: string;
+  readonly largest: string;
+  readonly oldest: string;
+}
+
+/** The number of columns that {@linkcode censusSql} selects. */
+export const CENSUS_COLUMNS = 10;
+
+/** The query that {@linkcode censusFrom} reads. The row without a group name has the totals. */
+export function censusSql({ jobs, named, largest, oldest }: CensusSources): string {
+  const states = ["delayed", "waiting", ...ADMITTED_STATES];
+  const counted = (state: string): string => state === "waiting" ? "'new', 'waiting'" : `'${state}'`;
+  const isAdmitted = `state in ('${ADMITTED_STATES.join("', '")}')`;
+  return `with counts as (select group_name,
+      ${states.map((state) => `count(*) filter (where state in (${counted(state)})) as ${state}`).join(", ")},
+      min(since) filter (where state in ('new', 'waiting', 'ready', 'aside')) as since from ${jobs} group by group_name),
+    listed as (select * from counts where waiting + working + idle + ready + aside > 0),
+    sharing as (select group_name, lender, group_lender from ${jobs} and lender <> '' and ${isAdmitted}),
+    lent as (select group_name, count(distinct group_lender) as n from sharing where group_lender <> '' group by 1)
+    select '', ${states.map((state) => `coalesce(sum(${state}), 0)`).join(", ")}, min(since),
+      (select count(distinct lender) from sharing), (select count(*) from listed) from counts
+    union all select group_name, ${states.join(", ")}, since, coalesce(n, 0), 1 from (
+        select * from counts where group_name in (${named})
+        union select * from (select * from listed order by waiting + ready + aside desc, 1 limit ${largest}) as largest
+        union select * from (select * from listed where since is not null order by since, 1 limit ${oldest}) as oldest
+      ) as shown left join lent using (group_name)`;
+}
+
+export function censusFrom(rows: readonly (readonly unknown[])[]): JobCensus {
+  const total = rows.find(([name]) => name === "")!;
+  const groups = rows.filter((row) => row !== total).map((row) => [JSON.parse(`${row[0]}`), countsFrom(row)] as const);
+  return { total: countsFrom(total), groupCount: Number(total.at(-1)), groups: new Map(groups) };
+}
+
+function countsFrom(
+  [, delayed, waiting, working, idle, ready, aside, since, borrowing]: readonly unknown[],
+): JobCounts {
+  return {
+    delayed: Number(delayed),
+    waiting: Number(waiting),
+    working: Number(working),
+    idle: Number(idle),
+    ready: Number(ready),
+    aside: Number(aside),
+    borrowing: Number(borrowing),
+    since: since === null || since === "" ? undefined : Number(since),
+  };
+}

@@ -1,0 +1,141 @@
+/**
+ * The `job` table: one row for each unfinished workflow of a queue. Only the commits of its journal write a row, and
+ * the queue's dispatcher reads the rows of all shards.
+ * @module
+ */
+
+/** The states of a job that has begun, and so counts toward `limit` and `groupLimit`. */
+export const ADMITTED_STATES = ["working", "idle", "ready", "aside"] as const;
+
+/**
+ * Where a job stands in its queue. The values are stored.
+ *
+ * ```text
+ * delayed ─▶ new ─▶ waiting ─ grant ─▶ working ─ its steps stop ─▶ idle ─ a step is due ─▶ ready ─┐
+ *                      ▲                │   ▲──────────────────────── grant ──────────────────────┘
+ *                      └──── aside ◀────┘ postponed by a draining shard
+ * ```
+ *
+ * A job is `new` until the queue's `busy` policy has accepted it. Only a grant makes a job `working`.
+ */
+export type JobState = "delayed" | "new" | "waiting" | typeof ADMITTED_STATES[number];
+
+/** Identifies one content of a job's row. Later contents of a key compare higher; see {@linkcode compareVersions}. */
+export interface JobVersion {
+  /** When the run became due, as Unix time in milliseconds. It rises with each run of a key. */
+  readonly run: number;
+  /** Counts the changes of the row within its run. */
+  readonly version: number;
+}
+
+/** What a journal stores about its job. The field names are stored in histories. */
+export interface JobRow extends JobVersion {
+  readonly state: JobState;
+  readonly group: string;
+  readonly priority: number;
+  /** Only if `ready`: the job is ordered as if it had started at this time. */
+  readonly place?: number | undefined;
+  /** Only if `ready`: since when, as Unix time in milliseconds. */
+  readonly since?: number | undefined;
+  /** The id of the nearest caller of the same kind, whose slot of `limit` the job may share. */
+  readonly lender?: string | undefined;
+  /** The id of the nearest caller in the same group, whose slot of `groupLimit` the job may share. */
+  readonly groupLender?: string | undefined;
+  /** Whether the job is `ready` for a retry that will count toward the rate. */
+  readonly isRated?: true | undefined;
+  /** Whether the `busy` policy has told the job to end. */
+  readonly isDismissed?: true | undefined;
+}
+
+/** A row of the `job` table. */
+export interface StoredJob extends JobRow {
+  readonly key: string;
+  /**
+   * The store numbers the jobs in the order of their commits. A job keeps its number, unless its `run` changes or it
+   * was `delayed`.
+   */
+  readonly serial: number;
+}
+
+/** A position among the waiting jobs of a kind, by priority and then by group. Only the store knows how groups sort. */
+export interface JobHead {
+  readonly priority: number;
+  /** Undefined for the position before all groups. */
+  readonly group: string | undefined;
+}
+
+/** The two slots that a job may share with a caller, by the field that names the caller. */
+export const LENDERS = ["lender", "groupLender"] as const;
+export type LenderField = typeof LENDERS[number];
+
+/** The jobs of a group, or of a whole kind, by state. */
+export interface JobCounts extends Readonly<Record<Exclude<JobState, "new">, number>> {
+  /** How many of the admitted jobs share the slot of a caller. */
+  readonly borrowing: number;
+  /** Since when the oldest job that wants a slot has waited, as Unix time in milliseconds. */
+  readonly since: number | undefined;
+}
+
+/** A census of the jobs of a kind. `waiting` includes the `new` jobs. */
+export interface JobCensus {
+  readonly total: JobCounts;
+  /** How many groups have a job that is not delayed. */
+  readonly groupCount: number;
+  /** Those of the groups that were asked for, that have the most waiting jobs, or that have the oldest. */
+  readonly groups: ReadonlyMap<string, JobCounts>;
+}
+
+/** Which groups a census has, besides the named ones. */
+export interface CensusRequest {
+  readonly named: readonly string[];
+  /** How many of the groups with the most jobs that want a slot. */
+  readonly largest: number;
+  /** How many of the groups with the oldest such jobs. */
+  readonly oldest: number;
+}
+
+/**
+ * Reads the `job` table across all shards. Each call reads one snapshot. Jobs are ordered by priority, `place` and
+ * `serial`. Except for a census, the cost of a read depends only on its result.
+ */
+export interface JobStore {
+  /** The first `limit` jobs of each of the groups in each of the states. */
+  jobsOfGroups(kind: string, states: readonly JobState[], groups: readonly string[], limit: number): JobRead;
+  /** Up to `limit` jobs in each of the states, from any groups. */
+  jobsInStates(kind: string, states: readonly JobState[], limit: number): JobRead;
+  /** The first waiting job that names each of the `ids` in `field`. */
+  borrowers(kind: string, field: LenderField, ids: readonly string[]): JobRead;
+  /** The next `limit` distinct pairs of priority and group that have a job in `state`. */
+  jobHeads(kind: string, state: JobState, after: JobHead, limit: number): Promise<readonly JobHead[]>;
+  /** Counts the jobs of a kind, or only those of one group. It visits all of them. */
+  countJobs(kind: string, group: string | undefined, request: CensusRequest): Promise<JobCensus>;
+}
+
+/** A limit that no read reaches, and that fits into the integers of each store. */
+export const ALL_JOBS: number = 2 ** 31 - 1;
+
+export type JobRead = Promise<readonly StoredJob[]>;
+
+/** The period in which one dispatcher grants the slots of a kind. The table `dispatcher` has the latest. */
+export interface Term {
+  readonly kind: string;
+  readonly id: string;
+}
+
+export function compareVersions(a: JobVersion, b: JobVersion): number {
+  return a.run - b.run || a.version - b.version;
+}
+
+/** Orders jobs as a {@linkcode JobStore} does. */
+export function compareJobs(a: StoredJob, b: StoredJob): number {
+  return a.priority - b.priority || (a.place ?? 0) - (b.place ?? 0) || a.serial - b.serial;
+}
+
+export function isAdmitted(state: JobState | undefined): boolean {
+  return ADMITTED_STATES.includes(state as never);
+}
+
+/** How many jobs want a slot. */
+export function backlogOf({ waiting, ready, aside }: JobCounts): number {
+  return waiting + ready + aside;
+}
