@@ -1,8 +1,9 @@
 /**
  * Keeps an in-memory actor from getting a stored tell again because its handler outlasts the delivery.
  *
- * The end of a delivery, by its timeout or its signal, takes back a tell that is still queued. Once the handler has
- * begun, it ends only the sender's wait: the next delivery joins the run, or gets its result.
+ * The end of a delivery, by its timeout or its signal, ends only the sender's wait. The tell keeps its place, and the
+ * next delivery joins its run, or gets the result. Only a closing shard takes back a queued tell, because nobody would
+ * collect its result, and the next owner would handle it again.
  * @module
  */
 
@@ -40,6 +41,7 @@ interface TellDelivery {
 export class StoredTellRuns {
   readonly #clock: Clock;
   readonly #runs: Map<string, TellRun> = new Map();
+  #isClosed = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -57,7 +59,7 @@ export class StoredTellRuns {
     let keepsRun = false;
     const { promise: waitEnded, reject } = Promise.withResolvers<never>();
     const endWait = (reason: unknown): void => {
-      keepsRun = run.hasBegun();
+      keepsRun = run.hasBegun() || !this.#isClosed;
       if (!keepsRun && run.waiters === 1) run.cancel(reason);
       reject(reason);
     };
@@ -75,6 +77,16 @@ export class StoredTellRuns {
       removeAbortListener?.();
       run.waiters--;
       if (!keepsRun && run.waiters === 0) this.#runs.delete(name);
+    }
+  }
+
+  /** Takes back the queued tells that no delivery waits for. Call it before the actors drain. */
+  close(): void {
+    this.#isClosed = true;
+    for (const [name, run] of this.#runs) {
+      if (run.waiters > 0 || run.hasBegun()) continue;
+      run.cancel(new Error("The shard is closing"));
+      this.#runs.delete(name);
     }
   }
 
