@@ -268,6 +268,14 @@ test("the calls of durable actors, workflows and stores refuse options that they
     Caller: [(o) => Caller.open({} as never, o), "create"],
     checkHistories: [(o) => testing.checkHistories(store, Others, o), "allowEmpty"],
   });
+  // Ignoring these would pause or resume all tenants, and handle a repeated tell twice.
+  for (const method of ["pauseQueue", "resumeQueue"] as const) {
+    for (const group of ["acme", { group: "acme" }]) {
+      await assertRejects(() => callWith(entities, method, Jobs, {}, group) as Promise<void>, TypeError, method);
+    }
+  }
+  const tellOnce = () => callWith(ledger, "trySend", { type: "run" }, { idempotencyKey: "once" });
+  assertThrows(tellOnce, TypeError, "use entities.at(kind, key, { idempotencyKey })");
   const rate = { count: 1, per: 1, countRetry: true };
   assertThrows(() => entities.host(Others, { queue: { rate } }), TypeError, '"countRetry"');
   const hostRooms = () => callWith(entities, "hostInMemory", entity<Ledger>("b"), () => new Runner(), { capacity: -1 });
