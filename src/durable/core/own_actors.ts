@@ -7,7 +7,7 @@ import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import type { Cell } from "../../runtime/life/cell.ts";
 import { LABEL } from "../../runtime/life/durable_hooks.ts";
-import { Finishing } from "../../runtime/life/finishing.ts";
+import { cellsOf, Finishing } from "../../runtime/life/finishing.ts";
 import { currentSender } from "../../runtime/sending/sender.ts";
 import { type ActorSystem, runtimeOf } from "../../system.ts";
 
@@ -22,8 +22,27 @@ export function finishOwnActors(system: ActorSystem, waitMs: number): Promise<bo
   const askTimeoutMs = STOP_TIMEOUT_MS;
   const finishing = Finishing.begin({ runtime, skips: belongsToKey, askTimeoutMs, isFinal: false });
   if (waitMs === 0) finishing?.end();
-  else if (finishing !== undefined) waitAtMost(system.clock, waitMs, finishing.done).then(() => finishing.end());
+  else if (finishing !== undefined) {
+    const waited = waitMs === Infinity
+      ? whileBacklogShrinks(finishing)
+      : waitAtMost(system.clock, waitMs, finishing.done);
+    waited.then(() => finishing.end());
+  }
   return finishing?.done;
+}
+
+/** Takes the place of a time limit, so that work which never ends cannot hold a close up for ever. */
+async function whileBacklogShrinks(finishing: Finishing): Promise<void> {
+  const { scope, done } = finishing;
+  for (let before = Infinity; !finishing.hasEnded;) {
+    const backlog = cellsOf(scope).reduce(
+      (sum, cell) => sum + cell.queued + (cell.mailboxIfAny?.waitingMessages ?? 0),
+      0,
+    );
+    if (backlog >= before) return;
+    before = backlog;
+    await waitAtMost(scope.runtime.clock, STOP_TIMEOUT_MS, done);
+  }
 }
 
 /** Whether an actor is one by key, or a descendant of one. */

@@ -26,12 +26,6 @@ import type { SuspendedShards } from "./suspended_shards.ts";
 import type { ShardLease } from "../in_memory/in_memory_shard.ts";
 
 /**
- * How long a drain lasts before the default stop timeout starts. A handler may be waiting for mailbox capacity at a key
- * whose previous actor still has a backlog.
- */
-const DRAIN_GRACE_MS = 25_000;
-
-/**
  * How many times the states may be declined in a row before they are dropped. The offers are `PERIOD_POLL_MS` apart, so
  * that gossip has time to announce a new host.
  */
@@ -109,12 +103,12 @@ export class OwnershipPeriod {
 
   /** Drains the actors, and resolves when the period has no actors or states left. */
   async end(): Promise<void> {
-    const { context, stored, hosting, epoch, onEnded } = this.#options;
+    const { context, stored, epoch, onEnded } = this.#options;
     const closed = new ClosedPeriod({ context, locks: this.actors.locks, states: this.#states, epoch });
     this.#closedPeriod = closed;
     // Skip the grace period if the lease is expiring, because other nodes may then start the next actors.
-    const skipsGrace = hosting.hasStopTimeout || stored?.heartbeat.isLeaseExpiring;
-    const graceMs = skipsGrace ? 0 : Math.min(DRAIN_GRACE_MS, context.deadline.leftMs ?? Infinity);
+    const skipsGrace = stored?.heartbeat.isLeaseExpiring;
+    const graceMs = skipsGrace ? 0 : Math.min(this.actors.drainGraceMs, context.deadline.leftMs ?? Infinity);
     const stopped = this.actors.close(context, graceMs);
     this.actors.resume();
     await stopped;

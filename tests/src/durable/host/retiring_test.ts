@@ -1,6 +1,6 @@
 // The order of a close, in one process and on replicas: actors by key first, while durable actors still serve them.
 
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertLess, assertRejects } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, MailboxClosedError, MethodActor, tell } from "../../../../mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
@@ -30,6 +30,10 @@ class Counter extends MethodActor {
   }
   async poll(_: object, ctx: ContextOf<Counter>): Promise<void> {
     for (;;) await ctx.sleep(200);
+  }
+  async repeat(_: object, ctx: ContextOf<Counter>): Promise<void> {
+    await ctx.sleep(100);
+    await tell(this.#entities.at(Counters, "page")).repeat();
   }
   fail(): void {
     throw new Error("A bad message");
@@ -117,3 +121,42 @@ for (const [replicas, where] of ["in one process", "on the only replica", "on tw
     });
   });
 }
+
+for (
+  const { method, hasHandover, timeout, limitMs } of [
+    { method: "repeat", hasHandover: false, timeout: undefined, limitMs: 6_000 },
+    { method: "poll", hasHandover: true, timeout: undefined, limitMs: 31_000 },
+    { method: "poll", hasHandover: true, timeout: Infinity, limitMs: 31_000 },
+  ] as const
+) {
+  Deno.test(`the last host closes within ${limitMs} ms despite ${method}(), with the timeout ${timeout}`, async () => {
+    using _log = recordLog();
+    await using nodes = new Nodes();
+    const entities = await nodes.start("a", (entities) => {
+      entities.host(Totals, () => new Total({ views: 0 }));
+      const options = hasHandover ? { handover: () => 0 } : {};
+      entities.hostInMemory(Counters, (_key, _state?: number) => new Counter(entities), options);
+    });
+    await nodes.run(tell(entities.at(Counters, "page"))[method]());
+    const startedAt = nodes.clock.now();
+    let closeMs = Infinity;
+    entities.close({ timeout }).then(() => closeMs = nodes.clock.now() - startedAt);
+    await nodes.clock.advance(45_000);
+    assertLess(closeMs, limitMs);
+  });
+}
+
+Deno.test("close() without a time limit waits for the backlog of an ordinary actor, but not for ever", async () => {
+  await using nodes = new Nodes();
+  const system = new ActorSystem({ clock: nodes.clock });
+  const entities = await Entities.open(system, { store: new MemoryStore() });
+  host(entities);
+  const counter = system.spawn(() => new Counter(entities));
+  for (let n = 0; n < 120; n++) await tell(counter).rest();
+  await tell(counter).poll();
+  let closeMs = Infinity;
+  const startedAt = nodes.clock.now();
+  entities.close({ timeout: Infinity }).then(() => closeMs = nodes.clock.now() - startedAt);
+  await nodes.clock.advance(60_000);
+  assertEquals(Math.round(closeMs / 1_000), 20);
+});
