@@ -94,3 +94,12 @@ export class Suspicion {
     return true;
   }
 }
+
+/**
+ * The shortest pause, as a node measures it, after which the others may have declared that node down. A pause shows
+ * only in the delay of the next timer, which may be one probe interval away.
+ */
+export function pauseMinMs(config: MembershipConfig): number {
+  const { minMs } = suspicionBounds(config, 1);
+  return Math.max(minMs / 2, minMs - config.probeIntervalMs);
+}
