@@ -84,6 +84,20 @@ for (const ids of [["a"], ["a", "b"]]) {
   }
 }
 
+Deno.test("repeated outages do not keep idle actors in memory", async () => {
+  using _log = recordLog();
+  await using nodes = new Nodes();
+  const a = await start(nodes, "a");
+  await addToAll(nodes, a, 1);
+  for (let outage = 0; outage < 4; outage++) {
+    nodes.link("a").isCut = true;
+    await nodes.clock.advance(7_000);
+    nodes.link("a").isCut = false;
+    await nodes.clock.advance(15_000);
+  }
+  assertEquals(a.activity.stops, KEYS.length);
+});
+
 Deno.test("the next actor of a key that fails in an outage starts only after it", async () => {
   using _log = recordLog();
   await using nodes = new Nodes();
