@@ -9,7 +9,7 @@ function unused(): never {
   throw new Error("The test does not use this");
 }
 const double: Context<never> = {
-  ...{ id: "/spool", restarts: 0, children: [], signal: AbortSignal.abort(), address: null!, system: null! },
+  ...{ id: "/spool", now: 0, restarts: 0, children: [], signal: AbortSignal.abort(), address: null!, system: null! },
   ...{ stop: unused, spawnChild: unused, stopChild: unused, sleep: unused, runLater: unused, runInterval: unused },
   ...{ addStream: unused, pipeToSelf: unused, watch: unused, unwatch: unused },
 };

@@ -11,6 +11,7 @@ import {
   SupervisorStrategy,
   tell,
 } from "../../../mod.ts";
+import { ignore } from "../../../src/base/waiting/ignore.ts";
 import { Entities, entity, type EntityRef, type InMemoryOptions } from "../../../src/durable/mod.ts";
 import { Mailbox } from "../../../src/runtime/mailbox.ts";
 import { test } from "../../support/pure.ts";
@@ -246,7 +247,7 @@ testBoth("the asks behind a failure in a move are handled before later ones", as
   const old = await fleet.start("old", {});
   const list = ask((await fleet.start("web")).entities.at(Lists, "a"));
   const add = (item: string, ms: number) => list.add({ item, ms }, { timeout: 20_000 });
-  const calls = [add("1", 5_000), list.fail({}, { timeout: 20_000 }).catch(() => {}), add("2", 0)];
+  const calls = [add("1", 5_000), list.fail({}, { timeout: 20_000 }).catch(ignore("It fails on purpose")), add("2", 0)];
   await fleet.sim.advance(1_000);
   await fleet.start("new", {});
   const closed = old.entities.close();

@@ -191,9 +191,9 @@ Deno.test("an idle actor waits for a commit that outlasts the stop timeout", asy
   assertEquals([process.failures, await process.notes("a")], [[], ["kept"]]);
 });
 
-Deno.test("a status without a timeout waits for a slow store", async () => {
+Deno.test("a status with a long timeout waits for a slow store", async () => {
   await using process = await start(40_000);
-  const status = process.entities.at(Jobs, "a").status();
+  const status = process.entities.at(Jobs, "a").status({ timeout: 100_000 });
   await process.clock.advance(100_000);
   process.store.pauseMs = 0;
   assertEquals((await status).kind, "none");
