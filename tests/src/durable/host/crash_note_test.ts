@@ -2,16 +2,17 @@
 
 import { assertEquals, assertFalse, assertMatch } from "@std/assert";
 import { observer } from "../../../../cluster/observer/mod.ts";
-import { ActorSystem } from "../../../../mod.ts";
+import { ActorSystem, ask } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { json, ok, serve, TOKEN, withEnv } from "../../../cluster/cli/support.ts";
+import { AuditedStore } from "../../../support/audited.ts";
 import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { runInFile, sqlOf } from "../sqlite_file.ts";
 import { hostPreviews } from "./fixtures/previews.ts";
-import { hostBillings, hostReports, Reports } from "./fixtures/reports.ts";
+import { Billings, hostBillings, hostReports, hostSessions, Reports, Sessions } from "./fixtures/reports.ts";
 import { hostUploads, projectSizes } from "./fixtures/uploads.ts";
 
 needs("net", "read", "write");
@@ -142,3 +143,23 @@ Deno.test("a stored tell to an ended workflow is logged with its own type and it
     await clock.advance(100);
     assertMatch(log.records[0]!.message, /^Actor \/billing\/b rejected a message: .*"finished" from \/session\/s /);
   }));
+
+Deno.test("a new tell to an ended workflow is logged likewise, also while the events are read", async () => {
+  using log = recordLog();
+  const clock = new ManualClock(1_000);
+  await using system = new ActorSystem({ clock });
+  await using entities = await Entities.open(system, { store: new AuditedStore() });
+  hostBillings(entities);
+  hostSessions(entities);
+  const { events } = entities;
+  await entities.at(Billings, "b").start();
+  await entities.at(Billings, "b").result();
+  await ask(entities.at(Sessions, "s")).stop();
+  await clock.advance(100);
+  assertMatch(log.records.at(-1)!.message, /^Actor \/billing\/b rejected a message: .*"finished" from \/session\/s /);
+  for await (const event of events) {
+    if (event.kind !== "delivery-failed") continue;
+    assertEquals([event.messageType, event.sender], ["finished", "/session/s"]);
+    break;
+  }
+});

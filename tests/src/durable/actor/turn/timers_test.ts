@@ -5,6 +5,7 @@ import { TIMERS_PER_ACTOR_MAX } from "../../../../../src/durable/actor/limits.ts
 import { ActorTimers } from "../../../../../src/durable/actor/turn/timers.ts";
 import { RETRIES_LENGTH_MAX } from "../../../../../src/durable/host/limits.ts";
 import { ActorHeldError, Entities, type MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
+import { Turn } from "../../../../../src/durable/store/turn.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
@@ -231,6 +232,26 @@ Deno.test("a timer whose type a migration renames fires, and can be cancelled by
   }
 });
 
+Deno.test("unnamed timers are replaced and cancelled by their migrated messages", async () => {
+  const migrations: Migration[] = [{ messages: { memo: ({ text }) => note(`${text}!`) } }];
+  for (const isCancelled of [false, true]) {
+    const store = new AuditedStore();
+    {
+      await using process = await Process.start(store);
+      await process.act("a", (ctx) => {
+        for (const text of ["a", "b", "c"]) ctx.runLater(HOUR, { type: "memo", text } as never);
+      });
+    }
+    await using process = await Process.start(store, undefined, { migrations });
+    await process.act("a", (ctx) => {
+      if (isCancelled) ctx.cancelLater("note");
+      ctx.runLater(100, note("b!"));
+    });
+    await process.clock.advance(2 * HOUR);
+    assertEquals(await process.notes("a"), isCancelled ? ["b!"] : ["b!", "a!", "c!"]);
+  }
+});
+
 Deno.test("a migration can drop pending messages", async () => {
   const store = await storeWithPending();
   await using process = await Process.start(store, undefined, {
@@ -268,6 +289,14 @@ Deno.test("of the overdue timers that run before a message, only a rejected one 
   const events = process.record();
   assertEquals(await process.notes("a"), ["first", "last"]);
   assertEquals(events.map((event) => "error" in event && `${event.error}`), ["Rejection: no"]);
+});
+
+Deno.test("a removed timer leaves the index of numbered timers", () => {
+  const timers = new ActorTimers();
+  const text = '{"type":"note"}';
+  timers.reset([{ name: "note#2", dueAt: 1, text }]);
+  timers.apply(Object.assign(new Turn("script/a"), { timers: new Map([["note#2", undefined]]) }));
+  assertEquals([[...timers.numbered!.namesOf("note")], timers.numbered!.find(text)], [[], undefined]);
 });
 
 Deno.test("a queued message keeps its noted time of arrival when further timers run before it", () => {
