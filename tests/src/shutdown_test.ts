@@ -11,6 +11,7 @@ import {
   SystemClosedError,
 } from "../../mod.ts";
 import { ignore } from "../../src/base/waiting/ignore.ts";
+import { cellOf } from "../../src/runtime/sending/sending.ts";
 import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { test } from "../support/pure.ts";
 import { act, boom, type Do, hang, parentOf, Scripted, Stage } from "../support/scripted.ts";
@@ -250,6 +251,22 @@ test("shutdown() handles each accepted message of a caller that never stops", as
   assertLess(await durationOf(stage, stage.system.shutdown()), 5_200);
   await calling;
   assertEquals(jobs.done, sent);
+});
+
+test("shutdown() does not go through an actor's open asks for each of them that settles", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a");
+  const lates = Array.from({ length: 200 }, () => new LateReply<string>());
+  const replies = lates.map((late, n) => addr.send(act(() => late), n < 100 ? { timeout: 60_000 } : {}));
+  await stage.clock.settle();
+  const asks = cellOf(addr)!.mailbox.openAsks!;
+  const iterate = asks[Symbol.iterator].bind(asks);
+  let passes = 0;
+  asks[Symbol.iterator] = () => (passes++, iterate());
+  stage.clock.schedule(70, () => lates.forEach((late) => late.resolve("answered")));
+  assertEquals(await durationOf(stage, stage.system.shutdown()), 70);
+  assertEquals(new Set(await Promise.all(replies)), new Set(["answered"]));
+  assertLess(passes, 10);
 });
 
 test("shutdown() keeps time for the stopped hooks if the backlog is too long", async () => {
