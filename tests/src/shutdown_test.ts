@@ -105,6 +105,18 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     });
   });
 
+  test(`${call} reports the piped work that it has to abort`, async () => {
+    await using stage = new Stage();
+    const root = await stage.spawn("root");
+    await root.send(act((ctx) => {
+      const { promise, reject } = Promise.withResolvers<void>();
+      ctx.signal.addEventListener("abort", () => reject(ctx.signal.reason));
+      ctx.pipeToSelf(promise, () => nothing);
+    }));
+    assertEquals(await durationOf(stage, drain(stage, root)), 5_000);
+    assertMatch(`${stage.unobserved.map(({ error }) => error)}`, /1 tell \("\(piped result\)"\) was dropped/);
+  });
+
   test(`${call} ends as soon as a LateReply is resolved from outside a handler`, async () => {
     await using stage = new Stage();
     const root = await stage.spawn("root");

@@ -4,6 +4,7 @@
  */
 
 import type { Cell } from "../life/cell.ts";
+import { originOfAbort } from "../reporting/drops.ts";
 import { LocalEnvelope, type Turn } from "../sending/envelope.ts";
 import type { Incarnation } from "../life/incarnation.ts";
 import type { AnyMessage } from "../../message.ts";
@@ -35,6 +36,8 @@ export function pipe<T>(cell: Cell, incarnation: Incarnation, promise: PromiseLi
     (value) => settled(() => onValue(value)),
     (error) => {
       if (!(incarnation.isAborted && incarnation.isAbortReason(error))) settled(() => onError(error));
+      // As for an aborted tell: a plain stop is meant to cancel the work, but a drain should have finished it.
+      else if (originOfAbort(cell) === "drain") cell.dropTell({ type: "(piped result)" }, "abandoned");
     },
   );
 }
