@@ -250,6 +250,19 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     assertLess(await durationOf(stage, drain(stage, root, Infinity)), 26_000);
     assertEquals(jobs.done, 22);
   });
+
+  test(`${call} without a timeout finishes a long backlog that a parent passes on to its child`, async () => {
+    await using stage = new Stage();
+    const jobs = new Jobs();
+    const addrs = new Map<string, Addr<Do>>();
+    const root = await stage.spawn("root", parentOf([], addrs, { worker: {} }));
+    const job = act((ctx) => ctx.sleep(1_000).then(() => root.doSend(jobs.of(0))));
+    const pass = act((ctx) => ctx.sleep(10).then(() => addrs.get("worker")!.doSend(job)));
+    // The last job is running when the backlog is checked at 20 s.
+    for (let n = 0; n < 20; n++) root.trySend(pass);
+    await durationOf(stage, drain(stage, root, Infinity));
+    assertEquals(jobs.done, 20);
+  });
 }
 
 test("shutdown() handles each accepted message of a caller that never stops", async () => {

@@ -5,7 +5,8 @@
  * | when                       | what happens                                                    |
  * | -------------------------- | --------------------------------------------------------------- |
  * | no actor has work          | the first phase ends                                            |
- * | half of the timeout passes | the first phase ends, unless the original backlog still shrinks |
+ * | a tenth of the time passes | the queued messages count as the backlog, also those passed on  |
+ * | half of the time passes    | the first phase ends, unless that backlog still shrinks         |
  * | a handler uses up its time | the first phase does not wait for it                            |
  * | the first phase is over    | actors with such a handler are stopped ahead of their turn      |
  * | the deadline passes        | all actors that have work are stopped together                  |
@@ -26,6 +27,9 @@ const ABORT_GRACE_MS = 250;
 
 /** The shortest time between two checks of an actor that is between two handlers. */
 const RECHECK_MS = 10;
+
+/** The share of the first phase in which the actors pass their backlog on, as from a parent to its workers. */
+const PASSING_SHARE = 0.2;
 
 /** What a drain covers, and its limits in milliseconds. */
 interface DrainOptions {
@@ -59,9 +63,11 @@ export class Drain {
   readonly #options: DrainOptions;
   readonly #startedAt: number;
   /** For each actor with a backlog, the value of `mailbox.taken` at which it has handled that. */
-  readonly #backlogs: (readonly [Cell, number])[];
-  /** How many of those messages were unhandled when the first phase was last extended. */
-  #backlog: number;
+  #backlogs: (readonly [Cell, number])[] = [];
+  /** The size that the backlog must fall below, for the first phase to be extended. */
+  #backlog = 0;
+  /** When the backlog is noted for the second and last time. */
+  #passedOnMs: number;
   /** How long the first phase may last. */
   #finishingMs: number;
   #timer: ClockTimer | undefined;
@@ -78,9 +84,8 @@ export class Drain {
     this.#options = options;
     this.#startedAt = finishing.scope.runtime.clock.now();
     this.#finishingMs = halfOf(options.timeoutMs);
-    this.#backlogs = cellsOf(finishing.scope).filter(({ queued }) => queued > 0)
-      .map((cell) => [cell, cell.mailbox.taken + cell.queued + cell.mailbox.waitingMessages]);
-    this.#backlog = this.#countBacklog();
+    this.#passedOnMs = this.#finishingMs * PASSING_SHARE;
+    this.#noteBacklog();
     this.#check();
     finishing.done.then(() => this.#check());
   }
@@ -119,6 +124,10 @@ export class Drain {
       else nextMs = Math.min(nextMs, leftMs);
     }
     if (isOver) return finishing.end();
+    if (passedMs >= this.#passedOnMs) {
+      this.#passedOnMs = Infinity;
+      this.#noteBacklog();
+    }
     if (passedMs >= this.#finishingMs) {
       const backlog = this.#countBacklog();
       const isShrinking = backlog > 0 && backlog < this.#backlog;
@@ -126,13 +135,22 @@ export class Drain {
       this.#finishingMs = isShrinking ? passedMs + STOP_TIMEOUT_MS : Infinity;
       if (!isShrinking) finishing.end();
     }
-    nextMs = Math.min(nextMs, this.#finishingMs - passedMs);
+    nextMs = Math.min(nextMs, this.#passedOnMs - passedMs, this.#finishingMs - passedMs);
     this.#timer = finishing.scope.runtime.clock.schedule(nextMs, () => this.#check());
+  }
+
+  #noteBacklog(): void {
+    this.#backlogs = cellsOf(this.finishing.scope).filter(({ queued }) => queued > 0)
+      .map((cell) => [cell, cell.mailbox.taken + cell.queued + cell.mailbox.waitingMessages]);
+    this.#backlog = Math.max(this.#backlog, this.#countBacklog());
   }
 
   #countBacklog(): number {
     let count = 0;
-    for (const [cell, end] of this.#backlogs) if (cell.queued > 0) count += Math.max(0, end - cell.mailbox.taken);
+    for (const [{ queued, isBusy, mailbox }, end] of this.#backlogs) {
+      // The message of a running handler was taken, but is not handled yet.
+      if (queued > 0 || isBusy) count += Math.max(0, end - mailbox.taken + (isBusy ? 1 : 0));
+    }
     return count;
   }
 
