@@ -54,6 +54,6 @@ export const SEND_OPTIONS: KnownOptions = {
   call: "An ask or a tell",
   names: optionNames<SendOptions>()("timeout", "signal"),
   // One address passes these to another.
-  unlisted: ["~repliedLate", "wholeTimeout", "about", "encoded", "streamed", "~origin"],
+  unlisted: ["wholeTimeout", "about", "encoded", "streamed", "~origin"],
   instead: { idempotencyKey: "entities.at(kind, key, { idempotencyKey })" },
 };

@@ -9,7 +9,8 @@ import { checkArray, type OnArrayLoss } from "./array_fields.ts";
 export const LEVELS_MAX = 1_000;
 
 /** The problem reported for a value that is nested too deeply. Its path shows only the first levels and the last. */
-export const TOO_DEEP = `is ${LEVELS_MAX} levels deep, or in a circle` as string;
+// A template would stay in every bundle.
+export const TOO_DEEP = "is 1000 levels deep, or in a circle";
 const LEVELS_SHOWN = 5;
 
 /** From this length on, a connection sends a string raw, which saves escaping and parsing it. */
