@@ -204,9 +204,9 @@ export interface ActorSystemOptions {
    * events or awaiting the actor's `closed` does not count. Failures of durable actors that have no caller come here
    * too. Without this callback, a failure is logged even if a `terminated` hook gets it.
    *
-   * The callback is also called with `isFatal: false` for what no caller can see: dropped
-   * tells, counted in `dropped`; the error of a {@linkcode LateReply} that has no waiting caller; hooks that a drain
-   * has skipped; and a rejected promise that a handler has started and never awaits.
+   * The callback is also called with `isFatal: false` for what no caller can see: dropped tells, counted in `dropped`;
+   * the error of a {@linkcode LateReply} that has no waiting caller; and a rejected promise that a handler has started
+   * and never awaits.
    *
    * @default {logs the failure, and then counts its repeats}
    */
