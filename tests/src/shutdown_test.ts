@@ -294,6 +294,15 @@ test("shutdown() does not go through an actor's open asks for each of them that 
   assertLess(passes, 10);
 });
 
+test("shutdown() ends if it begins at a fraction of a millisecond", async () => {
+  await using stage = new Stage();
+  const jobs = new Jobs();
+  await stage.clock.advance(24.1);
+  jobs.queue(await stage.spawn("a"), 2, 1_000);
+  await durationOf(stage, stage.system.shutdown());
+  assertEquals(jobs.done, 2);
+});
+
 test("shutdown() keeps time for the stopped hooks if the backlog is too long", async () => {
   await using stage = new Stage();
   const jobs = new Jobs();

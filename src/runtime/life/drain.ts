@@ -136,7 +136,8 @@ export class Drain {
       if (!isShrinking) finishing.end();
     }
     nextMs = Math.min(nextMs, this.#passedOnMs - passedMs, this.#finishingMs - passedMs);
-    this.#timer = finishing.scope.runtime.clock.schedule(nextMs, () => this.#check());
+    // A rounding error may leave a delay that is too small to move a virtual clock.
+    this.#timer = finishing.scope.runtime.clock.schedule(Math.ceil(nextMs), () => this.#check());
   }
 
   #noteBacklog(): void {
