@@ -44,7 +44,8 @@ const ENDS: Record<string, (code: Code, world: World) => Promise<unknown>> = {
       await job.start(0);
       await clock.advance(10);
       for (const key of KEYS.slice(1)) await at(entities, key).start(0);
-    }, world),
+      // A workflow that starts in the next process's first millisecond counts as new, and overtakes the resumed ones.
+    }, world).then(() => world.clock.advance(1)),
   "parking and a crash": async (code, world) => {
     using _parking = parkAll();
     await liveAndDie(code, startAll, world);
