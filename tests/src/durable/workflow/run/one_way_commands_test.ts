@@ -1,10 +1,12 @@
 // The commits in which `start`, `tell` and `cancel` are stored.
 
 import { assertEquals } from "@std/assert";
-import { Rejection } from "../../../../../mod.ts";
+import { Rejection, type UnobservedFailure } from "../../../../../mod.ts";
+import { MemoryStore } from "../../../../../src/durable/mod.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
+import { heavyTest } from "../../../../support/long.ts";
 import { test } from "../../../../support/pure.ts";
-import { type Code, Counters, live } from "../jobs.ts";
+import { at, type Code, Counters, Jobs, live } from "../jobs.ts";
 
 const ADD = { type: "add", n: 1 } as const;
 
@@ -70,4 +72,24 @@ test("an endless loop of awaited tells is committed in parts, and can be cancell
       told: done,
     });
   });
+});
+
+heavyTest("a loop of awaited tells does not overrun the inbox of a workflow that only receives them", async () => {
+  const count = 1_500;
+  const send: Code = async (_, { start, tell }) => {
+    await start(Jobs, "receiver", 1);
+    for (let n = 0; n < count; n++) await tell(Jobs, "receiver", { type: "note", text: `${n}` });
+  };
+  const receiveAll: Code = async (_, { receive }) => {
+    const numbers: number[] = [];
+    while (numbers.length < count) numbers.push(Number((await receive("note")).text));
+    return numbers.filter((n, index) => n !== index).length;
+  };
+  const code: Code = (input, context) => (context.key === "receiver" ? receiveAll : send)(input, context);
+  const failures: UnobservedFailure[] = [];
+  await live(code, async (job, clock, entities) => {
+    await job.start(1);
+    await clock.advance(3_600_000);
+    assertEquals({ misplaced: await at(entities, "receiver").result(), failures }, { misplaced: 0, failures: [] });
+  }, { store: new MemoryStore(), failures });
 });
