@@ -61,9 +61,16 @@ export class CarefulOperator extends Operator {
     const predicted = predict(this.program, before, move);
     if (predicted === undefined) return true;
     if (move.reader !== null && before.phase !== "none") await this.#read(move, move.reader.leadMs);
+    const sentAt = this.desk.replicas.now;
     const answer = await this.make(move, this.#target);
     if (answer === "not-delivered") return true;
     this.#state = predicted.state;
+    // A new owner lifts the hold of an undo to retry it, and a pause can come before that attempt.
+    const pausesHeldUndo = move.verb === "pause" && before.phase === "undoing" &&
+      this.program.stages[before.stage]!.undoObstacle === "rejected";
+    if (pausesHeldUndo && !this.desk.isQuiet(sentAt, this.desk.replicas.now)) {
+      this.#state = { ...this.#state, isBehind: true };
+    }
     if (answer === "unknown") return await this.#hasArrived(before);
     history.cover("an answer is true");
     history.count(`answered ${move.verb} ${answer}`);

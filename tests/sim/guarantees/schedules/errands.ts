@@ -13,7 +13,6 @@ import {
   workflow,
 } from "@cinema/cinema/durable";
 import { ignore } from "../../../../src/base/waiting/ignore.ts";
-import { CLOCK_SKEW_MS } from "../../../../src/durable/workflow/limits.ts";
 import type { Replicas, Verdict } from "../world/replicas.ts";
 import type { Run } from "../world/run.ts";
 import { STORE_EPOCH } from "../world/setup.ts";
@@ -123,6 +122,6 @@ export class Errands {
   /** Whether a client's cancellation can apply to a start that was sent at the store's time `startedAt`. */
   #mayClientCancel(key: string, startedAt: number): boolean {
     const at = this.#cancelledAt.get(key);
-    return at !== undefined && startedAt <= STORE_EPOCH + at + this.#replicas.skewMsAt(at) + CLOCK_SKEW_MS;
+    return at !== undefined && startedAt <= STORE_EPOCH + at + this.#replicas.skewMsAt(at);
   }
 }
