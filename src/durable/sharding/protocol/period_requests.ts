@@ -82,6 +82,8 @@ export interface OwnedShards {
   readonly opening: readonly { readonly index: number; readonly epoch: number }[];
   /** The node's latest claims in the store that it has released without opening their shards. */
   readonly unused: readonly { readonly index: number; readonly epoch: number }[];
+  /** The members that have hosted the kind, or undefined if the node is too new to know them all. */
+  readonly knownHosts: readonly string[] | undefined;
   /** Whether the node still offers the kind. A host that is closing still responds, but offers nothing. */
   readonly isOffered: boolean;
 }
