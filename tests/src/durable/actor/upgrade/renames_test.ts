@@ -36,6 +36,26 @@ Deno.test("a late migration that copies the old field and keeps it ends the hold
   assertEquals((await deploy(store, { state: { balance: 0 }, migrations }, read)).balance, 100);
 });
 
+Deno.test("a migration may keep the field that it converts, while the release adds another", async () => {
+  const convert = (old: any) => ({ ...old, cents: old.euros * 100 });
+  const after = { cents: 0, currency: "EUR" };
+  for (const place of ["state", "row"]) {
+    const migrations = [place === "state" ? { state: convert } : { collections: { all: convert } }];
+    const releaseOf = (fields: object): Release => place === "state" ? { state: fields } : { rows: { all: fields } };
+    const write = (fields: object): Act => place === "state" ? put(fields) : ({ all }) => void all.set(0, fields);
+    const cents: Act = ({ state, all }) => (place === "state" ? state : all.get(0)).cents;
+    const outcomes = [];
+    // The migration only passes on `owner`, which may have become `currency`.
+    for (const owner of ["", "ada"]) {
+      const store = new AuditedStore();
+      await deploy(store, releaseOf({ euros: 0, owner: "" }), write({ euros: 2, owner }));
+      outcomes.push(await deploy(store, { ...releaseOf(after), migrations }, cents));
+    }
+    assertEquals(outcomes[0], 200, place);
+    assertMatch(outcomes[1], /^ActorHeldError.*dropped owner/);
+  }
+});
+
 Deno.test("a renamed field holds an actor whose data is only in its events", async () => {
   const stateWith = (field: string) =>
     Object.assign(
