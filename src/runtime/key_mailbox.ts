@@ -27,13 +27,18 @@ export class KeyMailbox extends Mailbox {
   owner: Cell;
   /** How many owners in a row have ended before they took a message. Only declared, to save memory. */
   declare failedStarts?: number;
+  /** How many owners in a row have failed without a success in between. Only declared too. */
+  declare failures?: number;
+  /** Whether the asks go back to their senders, who resend them to the key's next node. Only declared too. */
+  declare isReturned?: boolean;
   /** Whether the key has given up these messages, so that they must not be resent either. Only declared too. */
   declare hasEnded?: boolean;
   /** Whether the owner must not take messages. Only declared too. */
   declare isSuspended?: boolean;
+  /** How many own entries of earlier owners are still in the stream, before those of the owner. Only declared too. */
+  declare staleCount?: number;
   #ownEntries: Queue<Queued> | undefined;
-  /** How many own entries of earlier owners are still in the stream. They precede those of the owner. */
-  #staleCount = 0;
+  #keyTellCount = 0;
 
   constructor(owner: Cell) {
     super(owner.options, owner.loop);
@@ -42,7 +47,12 @@ export class KeyMailbox extends Mailbox {
 
   /** Whether a next actor would get any message. */
   get hasKeyMessages(): boolean {
-    return this.queued > this.#staleCount + (this.#ownEntries?.length ?? 0) || this.waitingMessages > 0;
+    return this.queued > (this.staleCount ?? 0) + (this.#ownEntries?.length ?? 0) || this.waitingMessages > 0;
+  }
+
+  /** Whether the mailbox may hold tells to the key, which no sender would repeat. */
+  get hasKeyTells(): boolean {
+    return this.#keyTellCount > 0 || this.waitingMessages > 0;
   }
 
   /** A suspension does not hold up an actor that is stopping, as in a shutdown of its system. */
@@ -59,13 +69,15 @@ export class KeyMailbox extends Mailbox {
 
   override accept(entry: Queued, size: number = weightOf(entry)): void {
     if (!isForKey(entry)) (this.#ownEntries ??= new Queue()).push(entry);
+    else if (entry.ask === undefined) this.#keyTellCount++;
     super.accept(entry, size);
   }
 
   override take(): Queued {
     const entry = super.take();
     if (!isForKey(entry)) return this.#removeOwnEntry() ? entry : SKIPPED;
-    entry.ask?.bindToOwner();
+    if (entry.ask === undefined) this.#keyTellCount--;
+    else entry.ask.bindToOwner();
     return entry;
   }
 
@@ -80,7 +92,7 @@ export class KeyMailbox extends Mailbox {
     const previous = this.owner;
     const own = new Mailbox(previous.options, previous.loop);
     for (const entry of this.#ownEntries?.list() ?? []) own.accept(entry);
-    this.#staleCount += own.queued;
+    this.staleCount = (this.staleCount ?? 0) + own.queued;
     this.#ownEntries = undefined;
     const blockedTells = this.#separateWaiters(own);
     const { waits, openAsks, taken, polls } = this;
@@ -106,8 +118,8 @@ export class KeyMailbox extends Mailbox {
 
   /** Removes the oldest own entry from the count. Returns whether it belongs to the owner. */
   #removeOwnEntry(): boolean {
-    const isStale = this.#staleCount > 0;
-    if (isStale) this.#staleCount--;
+    const isStale = (this.staleCount ?? 0) > 0;
+    if (isStale) this.staleCount!--;
     else this.#ownEntries?.shift();
     return !isStale;
   }

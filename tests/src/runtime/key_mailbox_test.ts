@@ -17,7 +17,7 @@ import { Mailbox } from "../../../src/runtime/mailbox.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { VirtualSystem } from "../../support/virtual.ts";
-import { Lists, testBoth } from "../durable/sharding/exclusive/fleet.ts";
+import { type Fleet, Lists, testBoth } from "../durable/sharding/exclusive/fleet.ts";
 
 type Hook = (ctx: ContextOf<Printer>, printer: EntityRef<MessagesOf<Printer>>) => unknown;
 
@@ -255,6 +255,52 @@ testBoth("the asks behind a failure in a move are handled before later ones", as
   await fleet.sim.run(Promise.all([...calls, add("3", 0), closed]));
   assertEquals(fleet.lives.flatMap(({ items }) => items), ["1", "2", "3"]);
 });
+
+for (const sender of ["old", "new", "web"] as const) {
+  /** Queues a slow ask, two failures and `behind` on the old node, and moves the key. Then sends `later`. */
+  const moveAfterFailures = async (fleet: Fleet, behind: readonly (typeof ask | typeof tell)[], later = false) => {
+    const members = { old: await fleet.start("old", {}), new: await fleet.start("new"), web: await fleet.start("web") };
+    const list = members[sender].entities.at(Lists, "a");
+    const options = { timeout: 20_000 };
+    const calls = Promise.allSettled([
+      ask(list).add({ item: "slow", ms: 5_000 }, options),
+      ask(list).fail({}, options),
+      ask(list).fail({}, options),
+      ...behind.map((send, n) => send(list).add({ item: `${n}` }, options)),
+    ]);
+    await fleet.sim.advance(500);
+    fleet.host(members.new, {});
+    await fleet.sim.advance(500);
+    const closed = members.old.entities.close();
+    await fleet.sim.advance(1_000);
+    // This ask makes the sender switch to the new owner, so that `trySend` need not wait.
+    if (later) ask(list).read({}, { timeout: 100 }).catch(ignore("It times out"));
+    await fleet.sim.advance(1_500);
+    if (later) list.trySend({ type: "add", item: "later" });
+    const results = await fleet.sim.run(calls);
+    await fleet.sim.run(closed);
+    await fleet.sim.advance(2_000);
+    assertEquals(fleet.overlaps, []);
+    const handled = fleet.lives.flatMap(({ items, node }) => items.map((item) => `${item} on ${node}`));
+    return {
+      handled: handled.slice(1),
+      errors: results.slice(3).flatMap((it) => "reason" in it ? it.reason.name : []),
+    };
+  };
+
+  testBoth(`after two failures in a move, the asks of ${sender} go to the next owner`, async (fleet) => {
+    assertEquals(await moveAfterFailures(fleet, [ask, ask]), { handled: ["0 on new", "1 on new"], errors: [] });
+  });
+
+  testBoth(`after two failures in a move, a tell of ${sender} keeps the mailbox where it is`, async (fleet) => {
+    assertEquals(await moveAfterFailures(fleet, [ask, tell]), { handled: ["0 on old", "1 on old"], errors: [] });
+  });
+
+  testBoth(`after two failures in a move, an ask of ${sender} that was overtaken is not delivered`, async (fleet) => {
+    const expected = { handled: ["later on new"], errors: ["MailboxClosedError"] };
+    assertEquals(await moveAfterFailures(fleet, [ask], true), expected);
+  });
+}
 
 testBoth("local asks that wait for room when their key moves are handled in order", async (fleet) => {
   const old = await fleet.start("old", { capacity: 2 });
