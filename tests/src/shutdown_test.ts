@@ -11,6 +11,7 @@ import {
   SystemClosedError,
 } from "../../mod.ts";
 import { ignore } from "../../src/base/waiting/ignore.ts";
+import { cellOf } from "../../src/runtime/sending/sending.ts";
 import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { test } from "../support/pure.ts";
 import { act, boom, type Do, hang, parentOf, Scripted, Stage } from "../support/scripted.ts";
@@ -102,6 +103,18 @@ for (const [call, drain] of Object.entries(DRAINS)) {
       reply: "answered",
       log: ["+root", "piped", "-root"],
     });
+  });
+
+  test(`${call} reports the piped work that it has to abort`, async () => {
+    await using stage = new Stage();
+    const root = await stage.spawn("root");
+    await root.send(act((ctx) => {
+      const { promise, reject } = Promise.withResolvers<void>();
+      ctx.signal.addEventListener("abort", () => reject(ctx.signal.reason));
+      ctx.pipeToSelf(promise, () => nothing);
+    }));
+    assertEquals(await durationOf(stage, drain(stage, root)), 5_000);
+    assertMatch(`${stage.unobserved.map(({ error }) => error)}`, /1 tell \("\(piped result\)"\) was dropped/);
   });
 
   test(`${call} ends as soon as a LateReply is resolved from outside a handler`, async () => {
@@ -237,6 +250,19 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     assertLess(await durationOf(stage, drain(stage, root, Infinity)), 26_000);
     assertEquals(jobs.done, 22);
   });
+
+  test(`${call} without a timeout finishes a long backlog that a parent passes on to its child`, async () => {
+    await using stage = new Stage();
+    const jobs = new Jobs();
+    const addrs = new Map<string, Addr<Do>>();
+    const root = await stage.spawn("root", parentOf([], addrs, { worker: {} }));
+    const job = act((ctx) => ctx.sleep(1_000).then(() => root.doSend(jobs.of(0))));
+    const pass = act((ctx) => ctx.sleep(10).then(() => addrs.get("worker")!.doSend(job)));
+    // The last job is running when the backlog is checked at 20 s.
+    for (let n = 0; n < 20; n++) root.trySend(pass);
+    await durationOf(stage, drain(stage, root, Infinity));
+    assertEquals(jobs.done, 20);
+  });
 }
 
 test("shutdown() handles each accepted message of a caller that never stops", async () => {
@@ -250,6 +276,31 @@ test("shutdown() handles each accepted message of a caller that never stops", as
   assertLess(await durationOf(stage, stage.system.shutdown()), 5_200);
   await calling;
   assertEquals(jobs.done, sent);
+});
+
+test("shutdown() does not go through an actor's open asks for each of them that settles", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a");
+  const lates = Array.from({ length: 200 }, () => new LateReply<string>());
+  const replies = lates.map((late, n) => addr.send(act(() => late), n < 100 ? { timeout: 60_000 } : {}));
+  await stage.clock.settle();
+  const asks = cellOf(addr)!.mailbox.openAsks!;
+  const iterate = asks[Symbol.iterator].bind(asks);
+  let passes = 0;
+  asks[Symbol.iterator] = () => (passes++, iterate());
+  stage.clock.schedule(70, () => lates.forEach((late) => late.resolve("answered")));
+  assertEquals(await durationOf(stage, stage.system.shutdown()), 70);
+  assertEquals(new Set(await Promise.all(replies)), new Set(["answered"]));
+  assertLess(passes, 10);
+});
+
+test("shutdown() ends if it begins at a fraction of a millisecond", async () => {
+  await using stage = new Stage();
+  const jobs = new Jobs();
+  await stage.clock.advance(24.1);
+  jobs.queue(await stage.spawn("a"), 2, 1_000);
+  await durationOf(stage, stage.system.shutdown());
+  assertEquals(jobs.done, 2);
 });
 
 test("shutdown() keeps time for the stopped hooks if the backlog is too long", async () => {
