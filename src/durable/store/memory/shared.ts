@@ -21,6 +21,7 @@ import {
 import { storeTime } from "../store_time.ts";
 import { MemoryCodeVersions } from "./code_versions.ts";
 import { lastEndedRuns, newestRuns, tallyOf } from "./runs.ts";
+import { MemoryJobs } from "./jobs.ts";
 import { MemoryShard, type MemoryStoreState } from "./shard.ts";
 
 /** The shards of a `MemoryStore` and the leases of their nodes. */
@@ -32,6 +33,7 @@ export class SharedMemory implements SharedStore {
   readonly #timeline: string = newClaimId();
   readonly #shards: Map<string, OwnedMemoryShard> = new Map();
   readonly #codeVersions: MemoryCodeVersions = new MemoryCodeVersions();
+  readonly #jobs: MemoryJobs = new MemoryJobs();
   /** Each node's last heartbeat. */
   readonly #heartbeats: Map<string, { readonly id: string; readonly at: number }> = new Map();
   #heartbeatCount = 0;
@@ -47,7 +49,8 @@ export class SharedMemory implements SharedStore {
     let shard = this.#shards.get(id);
     if (shard === undefined) {
       const lives = (node: string) => this.#isAlive(node);
-      shard = new OwnedMemoryShard(this.#storeState, id, { kind, index, timeline: this.#timeline, lives });
+      const context = { kind, index, timeline: this.#timeline, lives, jobs: this.#jobs };
+      shard = new OwnedMemoryShard(this.#storeState, id, context);
       this.#shards.set(id, shard);
     }
     return shard;
@@ -153,11 +156,12 @@ export class SharedMemory implements SharedStore {
   }
 }
 
-/** A shard's identity, its store's timeline, and a liveness check for nodes. */
+/** A shard's identity, its store's timeline and jobs, and a liveness check for nodes. */
 interface ShardContext {
   readonly kind: string;
   readonly index: number;
   readonly timeline: string;
+  readonly jobs: MemoryJobs;
   readonly lives: (node: string) => boolean;
 }
 
@@ -166,10 +170,11 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   readonly id: string;
   readonly #context: ShardContext;
   #node: string | undefined;
+  #run: number | undefined;
   #version = 0;
 
   constructor(storeState: MemoryStoreState, id: string, setting: ShardContext) {
-    super(storeState, id);
+    super(storeState, id, setting.jobs);
     this.id = id;
     this.#context = setting;
   }
@@ -179,14 +184,16 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
     return { kind, index, epoch: this.owner.epoch, owner: this.#node, version: this.#version };
   }
 
-  async take(node: string, { over, version = 0, isNewest = false }: TakeConditions = {}): Promise<TakeResult> {
+  async take(node: string, { over, run, version = 0, isNewest = false }: TakeConditions = {}): Promise<TakeResult> {
     const { epoch } = this.owner;
     const { lives, timeline } = this.#context;
     const isOwned = this.#node !== undefined && this.#node !== node && epoch !== over && lives(this.#node);
     if (isOwned || (version < this.#version && !isNewest)) {
-      return { owner: isOwned ? this.#node : undefined, epoch, version: this.#version };
+      const ofRun = this.#run === undefined ? {} : { ownerRun: this.#run };
+      return { owner: isOwned ? this.#node : undefined, ...ofRun, epoch, version: this.#version };
     }
     this.#node = node;
+    this.#run = run;
     this.#version = Math.max(this.#version, version);
     return { version: this.#version, claim: { ...await this.claim(), timeline } };
   }
