@@ -18,6 +18,31 @@ const HOUR_MS = 3_600_000;
 /** The checks. */
 export const ON_CALL_CHECKS: readonly Check[] = [
   {
+    name: "on call: the tenant that floods a queue is first, the other groups are counted, and so are delayed jobs",
+    observer: ADMIN,
+    async run(world) {
+      await using entities = await Entities.open(world.system, { store: new MemoryStore() });
+      const delay = (tenant: string) => tenant === "later" ? HOUR_MS : 0;
+      entities.host(Exports, { queue: { groupConcurrency: 2, group: String }, delay });
+      await entities.pauseQueue(Exports);
+      const small = Array.from({ length: 73 }, (_, n) => `tenant ${n % 25}`);
+      const tenants = [...small, ...Array(996).fill("zenith"), ...Array(3).fill("later")];
+      await Promise.all(tenants.map((tenant, n) => entities.at(Exports, `${n}`).start(tenant)));
+      const page = await enter(world, "queues");
+      const first = page.locator('#view tr:has(td[data-title="Group"])').first();
+      await first.getByText("996").waitFor();
+      assertMatch(await first.innerText(), /^zenith/);
+      const text = await page.locator("#view").innerText();
+      assertMatch(text, /Waiting\s+1,069\s+Delayed\s+3.*Concurrency per group\s+2.*Not listed: 6 more groups/s);
+      await checkLooksOnPhoneToo(page, "flood");
+      await page.goto(`${world.url}#/workflows`);
+      await page.getByRole("link", { name: /^delayed\s*3$/ }).waitFor();
+      await page.goto(`${world.url}#/queues?kind=export&group=later`);
+      await page.locator('#view td[data-title="Delayed"]', { hasText: "3" }).waitFor();
+      assertFalse((await page.locator("#view").innerText()).includes("no jobs"));
+    },
+  },
+  {
     name: "on call: a backfill shows its times first, includes its last day, and warns that regular runs are skipped",
     observer: ADMIN,
     async run(world) {

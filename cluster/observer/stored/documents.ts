@@ -328,6 +328,7 @@ export interface QueueLimits {
   readonly concurrency?: number | null | undefined;
   readonly limit?: number | null | undefined;
   readonly rate?: QueueRow["rate"] | null;
+  readonly groupConcurrency?: number | null | undefined;
   readonly groupLimit?: number | null | undefined;
   readonly groupRate?: QueueRow["rate"] | null;
 }
@@ -338,8 +339,9 @@ export interface GroupRow {
   readonly running: number;
   readonly idle?: number;
   readonly waiting: number;
+  readonly delayed?: number;
   /** The limits of this group alone. */
-  readonly overrides?: Pick<QueueLimits, "groupLimit" | "groupRate"> | undefined;
+  readonly overrides?: Pick<QueueLimits, "groupConcurrency" | "groupLimit" | "groupRate"> | undefined;
   readonly isPaused?: true;
   readonly pausedUntil?: number;
 }
@@ -356,9 +358,12 @@ export interface QueueRow {
   readonly pausedUntil?: number | undefined;
   /** With this, `running` counts only the workflows that work, and `idle` those that wait for anything but a slot. */
   readonly concurrency?: number | undefined;
+  readonly groupConcurrency?: number | undefined;
   readonly running: number;
   readonly idle?: number | undefined;
   readonly waiting: number;
+  /** The workflows whose start delay has not ended, if there are any. They do not count as `waiting`. */
+  readonly delayed?: number | undefined;
   readonly oldestMs: number;
   readonly runningKeys: readonly string[];
   /** The limits above that `limit-queue` has set, if there are any. */
@@ -371,6 +376,8 @@ export interface QueueRow {
   readonly pausedGroups?: number | undefined;
   /** Their names come from any field of the inputs, so they are absent without `data`, and with `hide`. */
   readonly groups?: readonly GroupRow[] | undefined;
+  /** How many further groups have workflows. None has more waiting ones than the largest 20 of `groups`. */
+  readonly otherGroups?: number | undefined;
 }
 
 /** A schedule, as its `status()` has it. */

@@ -62,7 +62,7 @@ export const OBSERVER_CHECKS: readonly EngineCheck[] = [
       await press("Limits");
       await browser.type('dialog [name="groupLimit"]', `abc${ENTER}`);
       await browser.shows("dialog", /must be a whole number/);
-      await browser.click('dialog [type="checkbox"]');
+      await browser.click('dialog [name="groupLimit lifted"]');
       await browser.type('dialog [name="groupLimit"]', `5${ENTER}`);
       await browser.shows("#view", /limit: 5/);
 

@@ -36,6 +36,7 @@ export function drawJobs({ failed = [], recentFailures, undone }, { kinds, contr
       Kind: ({ kind }) => html("bdi", {}, kind),
       Running: hasQueues && (({ queue }) => queue === undefined ? "–" : count(queue.running)),
       Waiting: hasQueues && (({ kind, queue }) => countLink(queue?.waiting, addressOf("queues", { kind }))),
+      Delayed: rows.some(({ queue }) => queue?.delayed) && (({ queue }) => queue ? count(queue.delayed ?? 0) : "–"),
       Failed: ({ kind, failed }) =>
         box("span", failed > 0 && recentFailures.some((one) => one.kind === kind) ? "tally bad" : "", count(failed)),
       Undone: mayList &&

@@ -101,7 +101,9 @@ export function resetLimitButton(queue, name) {
  * @param {QueueRow} queue
  * @param {GroupRow} row
  */
-export function groupLimitsButton({ kind, groupLimit, groupRate }, row) {
+export function groupLimitsButton(queue, row) {
+  const { kind, groupLimit } = queue;
+  const inherited = GROUP_LIMIT_NAMES.map((name) => `${LIMITS[name].title.toLowerCase()}: ${limitText(queue[name])}`);
   const { name: group, overrides = {} } = row;
   const open = () =>
     confirmRepair({
@@ -109,7 +111,7 @@ export function groupLimitsButton({ kind, groupLimit, groupRate }, row) {
       confirm: "Save limits",
       subject: `the group "${group}" of ${kind}`,
       effect: "Sets limits for this group alone. They outlast restarts and deployments. Leave one empty to use the " +
-        `queue's (limit per group: ${limitText(groupLimit)}, rate per group: ${limitText(groupRate)}).`,
+        `queue's (${inherited.join(", ")}).`,
       ...groupLimit === 1 && { warning: ONE_AT_A_TIME },
       body: { action: "limit-queue", kind, group },
       fields: [noJobsNote(row), ...GROUP_LIMIT_NAMES.flatMap((name) => limitFields(name, overrides[name]))],
@@ -129,7 +131,7 @@ export function groupLimitsButton({ kind, groupLimit, groupRate }, row) {
 
 /** Any name can be paused or limited, so a misspelt one must stand out. @param {GroupRow | undefined} group */
 export function noJobsNote(group) {
-  if (group === undefined || group.running + (group.idle ?? 0) + group.waiting > 0) return false;
+  if (group === undefined || group.running + (group.idle ?? 0) + group.waiting + (group.delayed ?? 0) > 0) return false;
   return box("p", "reason warn", "This group has no jobs. Check the spelling and the letter case of its name.");
 }
 

@@ -21,13 +21,14 @@ export const LIMITS = {
   concurrency: { title: "Concurrency", meaning: "how many workflows work at once" },
   limit: { title: "Limit", meaning: "how many workflows can have begun and not ended" },
   rate: { title: "Rate", meaning: "how many workflows begin within a period" },
+  groupConcurrency: { title: "Concurrency per group", meaning: "how many workflows of a group work at once" },
   groupLimit: { title: "Limit per group", meaning: "how many workflows of a group can have begun and not ended" },
   groupRate: { title: "Rate per group", meaning: "how many workflows of a group begin within a period" },
 };
 
 export const LIMIT_NAMES = /** @type {LimitName[]} */ (Object.keys(LIMITS));
 /** The limits that can be set for one group. */
-export const GROUP_LIMIT_NAMES = /** @type {const} */ (["groupLimit", "groupRate"]);
+export const GROUP_LIMIT_NAMES = /** @type {const} */ (["groupConcurrency", "groupLimit", "groupRate"]);
 
 /** @param {Limit} limit */
 export function limitText(limit) {

@@ -9,7 +9,7 @@
 
 import { addressWith } from "./address.js";
 import { html } from "./dom.js";
-import { count, duration } from "./format.js";
+import { count, duration, plural } from "./format.js";
 import { badge, box, card, facts, field, filterForm, linkTo, listing, viewHead, when } from "./parts.js";
 import { changeLimitButton, groupLimitsButton, noJobsNote, pauseButtons, resetLimitButton } from "./queue_buttons.js";
 import { GROUP_LIMIT_NAMES, LIMIT_NAMES, LIMITS, limitText } from "./queue_limits.js";
@@ -33,7 +33,7 @@ export async function queuesView(query, known) {
  */
 function queueCard(queue, sought, known) {
   const { kind, concurrency, limit, isPaused, pausedUntil, pausedGroups } = queue;
-  const { running, idle, waiting, oldestMs, runningKeys } = queue;
+  const { running, idle, waiting, delayed, oldestMs, runningKeys } = queue;
   const slots = concurrency ?? limit;
   const links = runningKeys.map((key) => box("li", "", linkTo("workflow", { kind, key }, key)));
   return card(
@@ -44,6 +44,7 @@ function queueCard(queue, sought, known) {
       "Running": slots === null ? count(running) : `${count(running)} of ${count(slots)}`,
       "Idle": idle !== undefined && count(idle),
       "Waiting": count(waiting),
+      "Delayed": delayed !== undefined && count(delayed),
       // The wait leaves out paused groups, so it can be 0 while workflows wait.
       "Longest wait": oldestMs > 0 && duration(oldestMs),
       "Paused groups": pausedGroups !== undefined && count(pausedGroups),
@@ -88,7 +89,7 @@ function drawLimits(queue, { admin }) {
  * @returns {Part[]}
  */
 function drawGroups(queue, sought, { admin, at }) {
-  const { kind, groups, hasGroups, idle } = queue;
+  const { kind, groups, hasGroups, otherGroups, pausedGroups = 0 } = queue;
   if (groups === undefined) {
     return [hasGroups && box("p", "empty", "Groups are not shown, because the observer has hide, or lacks data.")];
   }
@@ -109,18 +110,25 @@ function drawGroups(queue, sought, { admin, at }) {
         pausedUntil !== undefined && box("span", "soft", " ends ", when(pausedUntil, at)),
       ]),
     "Running": ({ running }) => count(running),
-    "Idle": idle !== undefined && (({ idle = 0 }) => count(idle)),
+    "Idle": groups.some(({ idle }) => idle !== undefined) && (({ idle = 0 }) => count(idle)),
     "Waiting": ({ waiting }) => count(waiting),
+    "Delayed": groups.some(({ delayed }) => delayed) && (({ delayed = 0 }) => count(delayed)),
     "Own limits": groups.some(({ overrides }) => overrides) && ownLimitsText,
     "Actions": admin &&
       ((group) =>
         group.name !== "" && box("div", "actions", ...pauseButtons(queue, group), groupLimitsButton(queue, group))),
   });
-  return [search, sought !== null && noJobsNote(groups[0]), table];
+  if (sought !== null) return [search, noJobsNote(groups[0]), table];
+  const otherPaused = pausedGroups - groups.filter(({ isPaused }) => isPaused).length;
+  const unlisted = [
+    otherGroups !== undefined && `${plural(otherGroups, "more group")} with jobs, but no more waiting ones than these`,
+    otherPaused > 0 && plural(otherPaused, "more paused group"),
+  ].filter(Boolean);
+  return [search, table, unlisted.length > 0 && box("p", "empty", `Not listed: ${unlisted.join("; ")}.`)];
 }
 
 /** @param {GroupRow} group */
 function ownLimitsText({ overrides = {} }) {
   return GROUP_LIMIT_NAMES.filter((name) => name in overrides)
-    .map((name) => `${name === "groupRate" ? "rate" : "limit"}: ${limitText(overrides[name])}`).join(", ");
+    .map((name) => `${name.replace("group", "").toLowerCase()}: ${limitText(overrides[name])}`).join(", ");
 }

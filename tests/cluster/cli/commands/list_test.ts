@@ -36,3 +36,18 @@ Deno.test("`cinema pause-queue` notes that a group has no jobs, and refuses a lo
   assertEquals((await shop.cinema("pause-queue mail --group zenith")).err, "");
   await fails(shop.cinema("pause-queue mail --for 9999d"), /shorter than ten years/);
 });
+
+Deno.test("`cinema queues` lists the largest group first, and counts the other groups and the delayed jobs", async () => {
+  await using shop = await openShop();
+  const { cinema, entities } = shop;
+  const delay = (tenant: string) => tenant === "later" ? 3_600_000 : 0;
+  entities.host(Mails, { queue: { concurrency: 1, group: String }, delay });
+  await ok(cinema("pause-queue mail"));
+  const tenants = [...Array.from({ length: 25 }, (_, n) => `t${n}`), "zenith", "zenith", "later"];
+  await Promise.all(tenants.map((tenant, n) => entities.at(Mails, `${n}`).start(tenant)));
+  await ok(cinema("limit-queue mail --group t1 --group-concurrency 3"));
+  const { out, err } = await cinema("queues mail");
+  assertMatch(out, /WAITING +DELAYED.*\n.* 27 +1 [^]*GROUP.*\nzenith [^]*\nt1 .*group-concurrency 3/);
+  assertEquals(err, "More groups, with jobs: 6. To show one, use --group.\n");
+  assertEquals((await cinema("pause-queue mail --group later")).err, "");
+});
