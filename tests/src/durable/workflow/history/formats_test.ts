@@ -118,3 +118,16 @@ Deno.test("a workflow whose snapshot was taken between its cancel and its end co
     }, { store });
     assertEquals(cause, "cancelled");
   }));
+
+Deno.test("a stored row says that a fork has taken over the work of its workflow", () =>
+  inFolder(async (folder) => {
+    runInFile(`${folder}/store.db`, await Deno.readTextFile(new URL("../fixtures/forked.sql", import.meta.url)));
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    const rows = await live(hang, (_job, _clock, entities) => Array.fromAsync(entities.list({ name: "mail" })), {
+      store,
+    });
+    assertEquals(rows.map(({ key, status, isForked, tags }) => [key, status, isForked, tags]), [
+      ["1b", "done", undefined, { to: "Ada" }],
+      ["1", "undone", true, { to: "Ada" }],
+    ]);
+  }));
