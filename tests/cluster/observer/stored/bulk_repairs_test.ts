@@ -109,6 +109,18 @@ Deno.test("a repair checks its condition in the turn that makes the change", asy
   }
 });
 
+Deno.test("a skip that has to load its workflow checks its condition after the code has caught up", async () => {
+  const { sim, settle, entities } = await service((worker) => worker.host(Orders));
+  const order = entities.at(Orders, "1");
+  await settle(order.start());
+  await sim.advance(120_000);
+  const ref = entities.at(Orders, "1", { [ONLY_IF]: { filter: { tags: { stage: "unpaid" } } } } as object);
+  const both = Promise.all([ref.skip("mail", undefined), order.send({ type: "paid" } as never)]);
+  await assertRejects(() => sim.run(both), Rejection, "no longer matches");
+  const { tags, tries } = await sim.run(order.status());
+  assertEquals([tags, tries], [{ stage: "paid" }, 1]);
+});
+
 Deno.test("a bulk cancel of workflows that share their children ends each before its children", async () => {
   const Compiles = workflow("compile", (_: void, { step }) => step("compile", () => {}));
   const BUILD = workflow<number, void>("build");
