@@ -106,7 +106,7 @@ export interface UndoneCount {
   readonly count: number;
   /** Whether the count has reached its limit, so that there may be more. */
   readonly isPartial: boolean;
-  /** Set if it has reached the limit within the last hour, so that `recentFailures` may lack some. */
+  /** Set if it has reached the limit so soon that `recentFailures` or `earlierFailures` may lack some. */
   readonly missesRecent?: true;
   /** The failures of the last day that are too old for `recentFailures`, and when the first of them ended. */
   readonly earlierFailures?: { readonly count: number; readonly failedSince: number };

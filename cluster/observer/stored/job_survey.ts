@@ -111,11 +111,12 @@ async function readFailures(kind: ReachedKind): Promise<Failures> {
   });
   const earlier = failures.filter((failure) => !isRecent(failure));
   const isPartial = rows.length === UNDONE_READ_MAX;
+  const shownSince = now - (earlier.length > 0 ? FAILED_EARLIER_MS : FAILED_RECENTLY_MS);
   const undone: UndoneCount = {
     kind: name,
     count: rows.length,
     isPartial,
-    ...isPartial && isRecent(rows.at(-1)!) && { missesRecent: true },
+    ...isPartial && rows.at(-1)!.endedAt! > shownSince && { missesRecent: true },
     ...earlier.length > 0 && { earlierFailures: { count: earlier.length, failedSince: earlier.at(-1)!.endedAt! } },
   };
   return { groups: groupsOf(failures.filter(isRecent)), undone };

@@ -159,6 +159,17 @@ Deno.test("a failure is listed behind any number of workflows that started later
   assertEquals((await read("troubles.json")).undone, [{ kind: "mail", count: UNDONE_READ_MAX, isPartial: true }]);
 });
 
+Deno.test("a count of earlier failures says that it is cut", async () => {
+  const memory = new MemoryStore();
+  const { start } = setUp(memory);
+  const [startedAt, text] = [-2 * FAILED_RECENTLY_MS, JSON.stringify('Step "a" failed once')];
+  const run = { status: "undone", version: "0", added: 0, tags: "[]", startedAt, endedAt: startedAt, text } as const;
+  const rows = Array.from({ length: UNDONE_READ_MAX + 1 }, (_, n) => turn(`mail/${n}`, { run }));
+  await (await Writer.of(engineOf(memory))).write(...rows);
+  const [{ earlierFailures, missesRecent }] = (await (await start("a")).read("troubles.json")).undone;
+  assertEquals([earlierFailures.count, missesRecent], [UNDONE_READ_MAX, true]);
+});
+
 Deno.test("failures are listed after their node has died, and until they are rerun through another node", async () => {
   const { sim, start, provider } = setUp();
   const [a, b] = [await start("a", true), await start("b", true)];
