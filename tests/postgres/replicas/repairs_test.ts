@@ -28,21 +28,25 @@ Deno.test("A bulk cancel at another replica leaves the orders alone that are pai
   const refunded: string[] = [];
   const Orders = workflow<void, void, { type: "paid" | "shipped" }>("order");
   await using stack = new AsyncDisposableStack();
-  const { worker, page } = await service(stack, (worker) =>
-    worker.host(Orders, async (_, { key, receive, step, tag }) => {
-      await step("charge", () => {}, { undo: () => void refunded.push(key) });
-      tag({ stage: "unpaid" });
-      await receive("paid");
-      tag({ stage: "paid" });
-      await receive("shipped");
-    }));
+  const { worker, page } = await service(
+    stack,
+    (worker) =>
+      worker.host(Orders, async (_, { key, receive, step, tag }) => {
+        await step("charge", () => {}, { undo: () => void refunded.push(key) });
+        tag({ stage: "unpaid" });
+        await receive("paid");
+        tag({ stage: "paid" });
+        await receive("shipped");
+      }),
+  );
   const count = (stage: string) => worker.count(Orders, { tags: { stage } });
-  await Promise.all(KEYS.map((key) => worker.at(Orders, key).start()));
+  // A cancel reaches the oldest workflows last.
+  const paid = KEYS.slice(0, 5);
+  for (const key of KEYS) await worker.at(Orders, key).start();
   await until(async () => await count("unpaid") === KEYS.length);
 
   // The response begins once the keys are listed, and the changes are made as it is read.
   const request = { action: "cancel", kind: "order", filter: { tag: "stage=unpaid" }, count: KEYS.length };
-  const paid = KEYS.slice(0, 5);
   const paying: typeof page = Object.assign(async (...args: Parameters<typeof page>) => {
     const response = await page(...args);
     await Promise.all(paid.map((key) => worker.at(Orders, key).send({ type: "paid" })));
