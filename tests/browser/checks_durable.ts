@@ -79,7 +79,8 @@ export const DURABLE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "workflows are listed with their current step, held ones first, and the timeline needs an option",
+    name: "workflows are listed with their current step, held ones first, and link to their timelines",
+    observer: { data: true },
     async run(world) {
       await using shop = await openShop(world);
       const page = await world.look();
@@ -100,9 +101,7 @@ export const DURABLE_CHECKS: readonly Check[] = [
       // The projection is stuck too.
       await page.locator("#troubled-count", { hasText: /^3$/ }).waitFor();
       await page.getByRole("link", { name: "/order/fails" }).click();
-      // Without options there is neither stored data nor a button.
-      await page.locator("#view-problem", { hasText: "pass data: true or control: true" }).waitFor();
-      world.expectStatus(403);
+      await page.locator("#view").getByText("Read-only").first().waitFor();
       assertEquals(await page.locator("#view button").count(), 0);
       await page.goBack();
       // Who does not see the page hears of those that need a person.
@@ -114,6 +113,7 @@ export const DURABLE_CHECKS: readonly Check[] = [
   {
     name: "a failing projection and store errors are shown, with enough contrast in both themes",
     hasCluster: true,
+    observer: { data: true },
     async run(world) {
       await using _shop = await openShop(world);
       const page = await world.look();

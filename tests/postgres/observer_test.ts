@@ -28,7 +28,7 @@ Deno.test("The observer shows a rejected inbox row, rejects a key too long to in
 Deno.test({ name: "The observer lists the inbox rows of a kind until it is hosted", ignore: !isLong }, async () => {
   await using shop = await Shop.open();
   await using node = await shop.node();
-  using page = observer(node.entities.system, { token: TOKEN });
+  using page = observer(node.entities.system, { token: TOKEN, data: true });
   const { read } = client(page, (promise) => promise);
   await shop.run(`select cinema.tell('late', key, '{"type":"note"}') from unnest(array['a', 'b']) as key`);
   await until(async () => (await read("troubles.json")).total > 0);
