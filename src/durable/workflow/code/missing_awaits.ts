@@ -108,16 +108,25 @@ export class MissingAwaits {
 
   /** Rejects the promises of a copy's running steps. Returns the name of the first step if an error is unhandled. */
   async failRunningSteps(): Promise<string | undefined> {
+    const [first] = this.#runningSteps();
+    return await this.#countUnhandledFailures() > 0 ? shownName(first!.name) : undefined;
+  }
+
+  /** Rejects the promises of a copy's running steps, and counts the rejections that nothing handles. */
+  async #countUnhandledFailures(): Promise<number> {
     const { activations, unawaited } = this.#host;
-    const steps = this.#host.lateCommands().filter(({ error }) => error === undefined);
-    if (steps.length === 0) return undefined;
-    const name = shownName(steps[0]!.name);
+    const steps = this.#runningSteps();
+    if (steps.length === 0) return 0;
     await this.#host.activate(() => {
       activations.ignoreUnhandled();
-      const error = unawaited.errorAtReturn(name);
+      const error = unawaited.errorAtReturn(shownName(steps[0]!.name));
       for (const step of steps) step.reject(error);
     });
-    return (await activations.unhandled()).length > 0 ? name : undefined;
+    return (await activations.unhandled()).length;
+  }
+
+  #runningSteps(): PendingCommand[] {
+    return this.#host.lateCommands().filter(({ error }) => error === undefined);
   }
 
   /** Rehearses the end of the cancelled sleeps whose errors nothing has caught. */
@@ -127,7 +136,16 @@ export class MissingAwaits {
       .filter((name) => !this.#idleSleeps.has(name));
     const copy = sleeps.length > 0 ? await this.#host.copy(sleeps) : undefined;
     if (copy === undefined || copy.#workCount > this.#workCount) return;
-    if (await copy.#findLossSoFar(this.#idleSleeps) === undefined) sleeps.forEach((name) => this.#idleSleeps.add(name));
+    if (await copy.#findLossSoFar(this.#idleSleeps) !== undefined || await this.#waitsForMoreStepsIn(copy)) return;
+    for (const name of sleeps) this.#idleSleeps.add(name);
+  }
+
+  /** Whether code that a cancelled sleep ends here still waits for a running step in `copy`, as in a `Promise.all`. */
+  async #waitsForMoreStepsIn(copy: MissingAwaits): Promise<boolean> {
+    const count = await copy.#countUnhandledFailures();
+    if (count === 0) return false;
+    const plainCopy = await this.#host.copy();
+    return plainCopy === undefined || count > await plainCopy.#countUnhandledFailures();
   }
 
   /** How many steps the code has asked for, plus the waits of its shields. */
