@@ -37,6 +37,34 @@ test("a cancellation right after the last awaited tell() either prevents the tel
   assertEquals([...outcomes], ["undone 0", "done 2"]);
 });
 
+test("the last tell() shares the commit of the result, also after many earlier tells to workflows", async () => {
+  const outcomes = new Set<string>();
+  for (let turns = 0; turns < 10; turns++) {
+    const captured = Promise.withResolvers<void>();
+    const send: Code = async (_, { start, step, tell }) => {
+      await start(Jobs, "idle", 1);
+      await Promise.all(Array.from({ length: 100 }, () => tell(Jobs, "idle", { type: "note", text: "progress" })));
+      await step("capture", () => captured.promise, { undo() {} });
+      await tell(Jobs, "receiver", { type: "note", text: "receipt" });
+    };
+    const code: Code = (input, context) => {
+      if (context.key === "idle") return context.sleep(3_600_000);
+      return context.key === "receiver" ? context.receive("note") : send(input, context);
+    };
+    await live(code, async (job, clock, entities) => {
+      await at(entities, "receiver").start(1);
+      await job.start(1);
+      await clock.advance(1_000);
+      captured.resolve();
+      for (let turn = 0; turn < turns; turn++) await clock.yield();
+      await job.cancel();
+      await clock.advance(60_000);
+      outcomes.add(`${(await job.status()).kind}, receiver ${(await at(entities, "receiver").status()).kind}`);
+    }, { store: new MemoryStore() });
+  }
+  assertEquals([...outcomes], ["undone, receiver running", "done, receiver done"]);
+});
+
 test("an awaited tell() arrives once, also if a bug, a Rejection or again() follows it", async () => {
   const after = (end: Code): Code => async (input, context) => {
     await context.tell(Counters, "c", ADD);
