@@ -37,4 +37,9 @@ if (life === "first") {
 }
 const order = await entities.at(Orders, "17").result({ timeout: Infinity });
 isFixed = true;
-console.log(JSON.stringify({ order, renders: await preview.send({ type: "count" }) }));
+const renders = await preview.send({ type: "count" }).catch(async () => {
+  // A slow machine has needed one of the longer waits, which hold the actor.
+  for (const { id } of entities.troubles()) await entities.inspect(Previews, "broken.pdf").retry(id!);
+  return await preview.send({ type: "count" });
+});
+console.log(JSON.stringify({ order, renders }));
