@@ -310,8 +310,8 @@ export interface ShutdownOptions {
    */
   readonly drain?: boolean;
   /**
-   * The time in milliseconds for the whole shutdown. Its last fifth, but at most 5 s, is kept for the `stopped` hooks.
-   * It must be >= 0; `Infinity` limits only each handler, to the `stopTimeout` of its actor.
+   * The time in milliseconds for the whole shutdown. If an actor has a `stopped` hook, the last fifth, but at most 5 s,
+   * is kept for the hooks. It must be >= 0; `Infinity` limits only each handler, to the `stopTimeout` of its actor.
    *
    * @default {10_000}
    */

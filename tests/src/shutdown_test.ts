@@ -7,6 +7,7 @@ import {
   type Context,
   LateReply,
   MailboxClosedError,
+  MethodActor,
   SupervisorStrategy,
   SystemClosedError,
 } from "../../mod.ts";
@@ -311,6 +312,20 @@ test("shutdown() keeps time for the stopped hooks if the backlog is too long", a
   const ms = await durationOf(stage, stage.system.shutdown());
   assertEquals({ ms, done: jobs.done, last: stage.log.at(-1) }, { ms: 9_000, done: 8, last: "saved" });
   assertMatch(`${stage.unobserved.at(-1)!.error}`, /91 tells .* the drain ran out of time/);
+});
+
+test("shutdown() keeps no time for stopped hooks if no actor has one", async () => {
+  await using stage = new Stage();
+  let done = 0;
+  class Worker extends MethodActor {
+    async work(): Promise<void> {
+      await pause(stage, 100);
+      done++;
+    }
+  }
+  const worker = stage.system.spawn(() => new Worker());
+  for (let n = 0; n < 95; n++) worker.trySend({ type: "work" });
+  assertEquals([await durationOf(stage, stage.system.shutdown()), done], [9_500, 95]);
 });
 
 test("shutdown() does not wait for an endless loop of restarts", async () => {

@@ -31,13 +31,14 @@ const RECHECK_MS = 10;
 /** The share of the first phase in which the actors pass their backlog on, as from a parent to its workers. */
 const PASSING_SHARE = 0.2;
 
+/** The share of a shutdown's timeout that is kept for the `stopped` hooks, if there are any. */
+const HOOKS_SHARE = 0.2;
+
 /** What a drain covers, and its limits in milliseconds. */
 interface DrainOptions {
   /** The root of a subtree; undefined for the whole system. */
   readonly root?: Cell;
   readonly timeoutMs: number;
-  /** When the work must be over. A shutdown keeps the rest of its timeout for the `stopped` hooks. */
-  readonly deadlineMs: number;
   /** The time for each handler of the root, in place of its `stopTimeout`. */
   readonly rootHandlerMs?: number | undefined;
 }
@@ -103,13 +104,17 @@ export class Drain {
   #check(): void {
     this.close();
     const { finishing, passedMs } = this;
-    const { root, timeoutMs, deadlineMs, rootHandlerMs } = this.#options;
+    const { root, timeoutMs, rootHandlerMs } = this.#options;
+    const cells = cellsOf(finishing.scope);
+    const waitsForHooks = root === undefined && cells.some((cell) => cell.loop.incarnation?.actor.stopped);
+    const keptMs = waitsForHooks ? Math.min(timeoutMs * HOOKS_SHARE, STOP_TIMEOUT_MS) : graceOf(timeoutMs);
+    const deadlineMs = timeoutMs - keptMs;
     const handlerMs = handlerMsOf(timeoutMs);
     const isOver = passedMs >= deadlineMs;
     // The work of others may need an actor whose handler is overdue, such as one with a short `stopTimeout`.
     const areOthersWorking = !isOver && (!finishing.hasEnded || root?.isBusy || root?.queued);
     let nextMs = Math.min(handlerMs - ABORT_GRACE_MS, deadlineMs - passedMs);
-    for (const cell of cellsOf(finishing.scope)) {
+    for (const cell of cells) {
       if (cell.loop.stop?.drain === false || cell.loop.incarnation?.isClosed) continue;
       const limitMs = (cell === root ? rootHandlerMs : undefined) ?? cell.options.stopTimeout ?? handlerMs;
       const graceMs = graceOf(isOver && root === undefined ? Math.min(limitMs, timeoutMs) : limitMs);
@@ -167,8 +172,7 @@ export class Drain {
 /** Drains an actor and its descendants. From now on, the actor takes messages only from those. */
 export async function drainSubtree(root: Cell, timeout: number | undefined): Promise<void> {
   const limitMs = timeout ?? root.options.stopTimeout;
-  const timeoutMs = limitMs ?? Infinity;
-  const options = { root, timeoutMs, deadlineMs: timeoutMs - graceOf(timeoutMs), rootHandlerMs: timeout };
+  const options = { root, timeoutMs: limitMs ?? Infinity, rootHandlerMs: timeout };
   const drain = root.isStopping ? undefined : Drain.begin(root.runtime, options);
   if (drain !== undefined) {
     refuseOutsiders(root);
