@@ -23,10 +23,11 @@ interface Options extends TrialOptions, ServerOptions {
 }
 
 async function onServer(act: (parts: Parts) => Promise<void>, options: Options = {}): Promise<void> {
+  const { before, settings: _settings, diskBytes: _diskBytes, port: _port, ...trialOptions } = options;
   await using server = await PostgresServer.start(options);
-  if (options.before !== undefined) {
+  if (before !== undefined) {
     await using client = postgresJs(server.url);
-    for (const text of options.before.replaceAll("FOLDER", server.folder).split(";")) await client.run(text);
+    for (const text of before.replaceAll("FOLDER", server.folder).split(";")) await client.run(text);
   }
   await inStore((trial) =>
     live(trial.store, async (entities) => {
@@ -40,7 +41,7 @@ async function onServer(act: (parts: Parts) => Promise<void>, options: Options =
         await entities.close();
         await listening;
       }
-    }, systemClock), { ...options, url: server.url });
+    }, systemClock), { ...trialOptions, url: server.url });
 }
 
 const CLIENTS_AT_A_TIME = 20;
