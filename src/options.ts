@@ -204,9 +204,9 @@ export interface ActorSystemOptions {
    * events or awaiting the actor's `closed` does not count. Failures of durable actors that have no caller come here
    * too. Without this callback, a failure is logged even if a `terminated` hook gets it.
    *
-   * The callback is also called with `isFatal: false` for what no caller can see: dropped
-   * tells, counted in `dropped`; the error of a {@linkcode LateReply} that has no waiting caller; hooks that a drain
-   * has skipped; and a rejected promise that a handler has started and never awaits.
+   * The callback is also called with `isFatal: false` for what no caller can see: dropped tells, counted in `dropped`;
+   * the error of a {@linkcode LateReply} that has no waiting caller; and a rejected promise that a handler has started
+   * and never awaits.
    *
    * @default {logs the failure, and then counts its repeats}
    */
@@ -310,8 +310,8 @@ export interface ShutdownOptions {
    */
   readonly drain?: boolean;
   /**
-   * The time in milliseconds for the whole shutdown. Its last fifth, but at most 5 s, is kept for the `stopped` hooks.
-   * It must be >= 0; `Infinity` limits only each handler, to the `stopTimeout` of its actor.
+   * The time in milliseconds for the whole shutdown. If an actor has a `stopped` hook, the last fifth, but at most 5 s,
+   * is kept for the hooks. It must be >= 0; `Infinity` limits only each handler, to the `stopTimeout` of its actor.
    *
    * @default {10_000}
    */
