@@ -24,10 +24,12 @@ export class Troubles implements TroubleListener<TroubleEvent> {
   restarts = 0;
   readonly #lastFailures: Map<string, FailureState> = new Map();
   readonly #ended: () => void;
+  readonly #isDurable: (id: string) => boolean;
 
-  /** `ended` is called when the system has ended. */
-  constructor(ended: () => void) {
+  /** `ended` is called when the system has ended. `isDurable` says whether an id is that of a durable actor. */
+  constructor(ended: () => void, isDurable: (id: string) => boolean = () => false) {
     this.#ended = ended;
+    this.#isDurable = isDurable;
   }
 
   /** The last failure of the actor that has this id, or of one that had it before. */
@@ -39,7 +41,7 @@ export class Troubles implements TroubleListener<TroubleEvent> {
   heard(trouble: TroubleEvent): void {
     if (trouble.kind === "restarted") this.restarts++;
     else if (trouble.kind === "dead-letter") this.lost(trouble.addr.id, trouble.message, trouble.reason);
-    else if (trouble.kind === "failed") this.#failed(copyOf(idText(trouble.addr.id)), trouble.error);
+    else if (trouble.kind === "failed") this.#failed(trouble.addr.id, trouble.error);
   }
 
   /** See {@linkcode TroubleListener}. */
@@ -54,8 +56,11 @@ export class Troubles implements TroubleListener<TroubleEvent> {
     this.deadLetterCauses.add(`${reason} ${letter.type}`, letter);
   }
 
-  #failed(id: string, error: unknown): void {
-    const failure = { at: unixMs(), id, error: copyOf(errorText(error)) };
+  #failed(wholeId: string, error: unknown): void {
+    const id = copyOf(idText(wholeId));
+    // This is recorded now, because a failure is still shown after its store has closed.
+    const mark = this.#isDurable(wholeId) && { isDurable: true } as const;
+    const failure = { at: unixMs(), id, error: copyOf(errorText(error)), ...mark };
     this.failures.add(failure);
     this.failureCauses.add(causeOf(failure.error), failure);
     // Reinsert the entry, so that the map stays ordered by time and the oldest failure is evicted first.
