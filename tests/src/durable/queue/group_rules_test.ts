@@ -31,7 +31,7 @@ test("a group's override outranks the queue's, which outranks the hosted option"
   });
 });
 
-test("a group's own rate keeps what it has used when its count changes, and not when it is removed", () => {
+test("a group's own rate keeps what it has used when its count changes, and a shorter period forgets it", () => {
   const meter = new Meter(new AuditedStore());
   return meter.live({ groupRate: { count: 2, per: SECOND } }, async (entities, clock) => {
     const allow = (count: number) => entities.limitQueue(Jobs, { groupRate: { count, per: HOUR } }, { group: "trial" });
@@ -47,6 +47,62 @@ test("a group's own rate keeps what it has used when its count changes, and not 
     await clock.advance(3 * SECOND);
     assertEquals({ count: meter.count(), rate: meter.mostIn(SECOND) }, { count: 4, rate: 2 });
   });
+});
+
+test("a longer period of a group's rate grants no fresh quota, and counts from the earlier admissions", () => {
+  const meter = new Meter(new AuditedStore());
+  return meter.live({ groupRate: { count: 3, per: HOUR } }, async (entities, clock) => {
+    await startJobs(entities, { spammer: 9, other: 9 });
+    for (const per of [2 * HOUR, 4 * HOUR]) {
+      await clock.advance(MINUTE);
+      await entities.limitQueue(Jobs, { groupRate: { count: 3, per } }, { group: "spammer" });
+    }
+    await clock.advance(4 * HOUR - 3 * MINUTE);
+    assertEquals({ spammer: meter.count("spammer"), other: meter.count("other") }, { spammer: 3, other: 9 });
+    await clock.advance(2 * MINUTE);
+    assertEquals(meter.count("spammer"), 6);
+  });
+});
+
+test("a group that returns to the queue's rate keeps the admissions within that period", () => {
+  const meter = new Meter();
+  return meter.live({ groupRate: { count: 2, per: HOUR } }, async (entities, clock) => {
+    await entities.limitQueue(Jobs, { groupRate: { count: 2, per: 24 * HOUR } }, { group: "a" });
+    await at(entities, "early").start("a");
+    await clock.advance(2 * HOUR);
+    await startJobs(entities, { a: 5 });
+    await clock.advance(MINUTE);
+    await entities.limitQueue(Jobs, { groupRate: null }, { group: "a" });
+    await clock.advance(HOUR - 2 * MINUTE);
+    assertEquals(meter.count(), 3);
+    await clock.advance(1.5 * MINUTE);
+    assertEquals(meter.count(), 4);
+  });
+});
+
+test("a new period of the queue's groupRate leaves the window of a group's own rate as it is", () => {
+  const meter = new Meter();
+  return meter.live({ groupRate: { count: 1, per: HOUR } }, async (entities, clock) => {
+    await entities.limitQueue(Jobs, { groupRate: { count: 2, per: HOUR } }, { group: "paid" });
+    await startJobs(entities, { paid: 4 });
+    await clock.advance(MINUTE);
+    await entities.limitQueue(Jobs, { groupRate: { count: 1, per: SECOND } });
+    await clock.advance(MINUTE);
+    assertEquals(meter.count(), 2);
+  });
+});
+
+test("a new period counts all admissions of a group that has more than one turn can move", () => {
+  const meter = new Meter();
+  const count = QUEUE_SWEEP_ROWS + 20;
+  let begun = 0;
+  return meter.live({ groupRate: { count, per: MINUTE } }, async (entities, clock) => {
+    await startJobs(entities, { a: count + 5 });
+    await clock.advance(MINUTE - 1);
+    await entities.limitQueue(Jobs, { groupRate: { count: count + 2, per: HOUR } }, { group: "a" });
+    await clock.advance(10 * MINUTE);
+    assertEquals(begun, count + 2);
+  }, () => Promise.resolve(begun++));
 });
 
 test("one group can have a rate in a queue without groupRate", () => {
