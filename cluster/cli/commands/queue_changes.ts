@@ -18,7 +18,7 @@ export const PAUSE_QUEUE: Command = {
   name: "pause-queue",
   operands: ["<kind>"],
   summary: "Let no further workflows of a kind begin",
-  details: "Running workflows continue, and new ones wait. Under a concurrency, retries, undos and the steps after a " +
+  details: "Running workflows continue, and new ones wait. Retries, undos and the steps after a " +
     `wait are paused too. The pause outlasts restarts. It is safe to repeat. ${NEEDS}`,
   options: { ...GROUP, for: { value: "duration", help: "End the pause after this time, such as 30m or 1h" } },
   examples: ["order --service http://localhost:8000/observer/", "mail --group acme --for 1h"],
@@ -52,14 +52,22 @@ export const LIMIT_QUEUE: Command = {
     "concurrency": { value: "n", help: 'How many workflows can work at once, or "unlimited"' },
     "limit": { value: "n", help: 'How many can have begun and not ended, or "unlimited"' },
     "rate": { value: "n/duration", help: "How many can begin in a period, such as 100/1m" },
+    "group-concurrency": { value: "n", help: "Like --concurrency, for each group" },
     "group-limit": { value: "n", help: "Like --limit, for each group" },
     "group-rate": { value: "n/duration", help: "Like --rate, for each group" },
-    "group": { value: "name", help: "Set --group-limit or --group-rate for this group alone" },
+    "group": { value: "name", help: "Set the --group-* limits for this group alone" },
   },
-  examples: ["mail --concurrency 2 --rate 100/1m", "mail --group acme --group-limit 20", "mail --concurrency hosted"],
+  examples: [
+    "mail --concurrency 2 --rate 100/1m",
+    "mail --group acme --group-concurrency 20",
+    "mail --concurrency hosted",
+  ],
   async run(args, context) {
     if (args.has("group")) {
-      args.refuse(["concurrency", "limit", "rate"], "with --group: use --group-limit or --group-rate");
+      args.refuse(
+        ["concurrency", "limit", "rate"],
+        "with --group: use --group-concurrency, --group-limit or --group-rate",
+      );
     }
     const given = Object.entries(LIMIT_FIELDS).filter(([option]) => args.has(option));
     if (given.length === 0) throw new UsageError("Name a limit, as in --concurrency 2 or --group-limit hosted");

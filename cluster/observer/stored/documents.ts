@@ -300,6 +300,7 @@ export interface QueueLimits {
   readonly concurrency?: number | null | undefined;
   readonly limit?: number | null | undefined;
   readonly rate?: QueueRow["rate"] | null;
+  readonly groupConcurrency?: number | null | undefined;
   readonly groupLimit?: number | null | undefined;
   readonly groupRate?: QueueRow["rate"] | null;
 }
@@ -310,8 +311,9 @@ export interface GroupRow {
   readonly running: number;
   readonly idle?: number;
   readonly waiting: number;
+  readonly delayed?: number;
   /** The limits of this group alone. */
-  readonly overrides?: Pick<QueueLimits, "groupLimit" | "groupRate"> | undefined;
+  readonly overrides?: Pick<QueueLimits, "groupConcurrency" | "groupLimit" | "groupRate"> | undefined;
   readonly isPaused?: true;
   readonly pausedUntil?: number;
 }
@@ -328,9 +330,11 @@ export interface QueueRow {
   readonly pausedUntil?: number | undefined;
   /** With this, `running` counts only the workflows that work, and `idle` those that wait for anything but a slot. */
   readonly concurrency?: number | undefined;
+  readonly groupConcurrency?: number | undefined;
   readonly running: number;
   readonly idle?: number | undefined;
   readonly waiting: number;
+  readonly delayed?: number | undefined;
   readonly oldestMs: number;
   readonly runningKeys: readonly string[];
   /** The limits above that `limit-queue` has set, if there are any. */
@@ -343,6 +347,8 @@ export interface QueueRow {
   readonly pausedGroups?: number | undefined;
   /** Their names come from any field of the inputs, so they are absent without `data`, and with `hide`. */
   readonly groups?: readonly GroupRow[] | undefined;
+  /** How many further groups have workflows, if any do. */
+  readonly otherGroups?: number | undefined;
 }
 
 /** A schedule, as its `status()` has it. */

@@ -77,6 +77,20 @@ Deno.test("--group pauses, limits and shows one group, while the others continue
   await entities.at(Mails, "acme").result();
 });
 
+Deno.test("--group-concurrency overrides the limit of all groups or of one, and needs groups", async () => {
+  await using shop = await openShop();
+  const { cinema } = shop;
+  const entities = hostMails(shop);
+  await ok(cinema("limit-queue mail --group-concurrency 2"));
+  await ok(cinema("limit-queue mail --group acme --group-concurrency unlimited"));
+  const shown = await ok(cinema("queues mail"));
+  assertMatch(shown, /\ngroup-concurrency +2 \(hosted: unlimited\)\n[^]*\nacme .* group-concurrency unlimited\n/);
+  await ok(cinema("limit-queue mail --group-concurrency hosted"));
+  assertEquals((await entities.queue(Mails)).groupConcurrency, undefined);
+  entities.host(workflow("deployment", () => Promise.resolve()), { queue: {} });
+  await fails(cinema("limit-queue deployment --group-concurrency 1"), /queue\.group/);
+});
+
 Deno.test("the commands for queues refuse an empty group and invalid limits", async () => {
   const cases: [string | string[], RegExp][] = [
     [["pause-queue", "mail", "--group", ""], /--group is empty/],

@@ -40,6 +40,20 @@ Deno.test("`cinema queues` shows when a timed pause ends, unless an operator als
   assertMatch(await ok(cinema("queues")), /mail +paused +- /);
 });
 
+Deno.test("`cinema queues` counts delayed jobs, lists the fullest group first, and counts the other groups", async () => {
+  await using shop = await openShop();
+  const entities = shop.entities as Entities;
+  const Mails = workflow("mail", (_: { tenant: string; delay?: number }) => Promise.resolve());
+  entities.host(Mails, { queue: { group: ({ tenant }) => tenant }, delay: ({ delay = 0 }) => delay });
+  await entities.pauseQueue(Mails);
+  const tenants = [...Array.from({ length: 22 }, (_, n) => `small-${n}`), "zeta", "zeta"];
+  await Promise.all(tenants.map((tenant, n) => entities.at(Mails, `${n}`).start({ tenant })));
+  await entities.at(Mails, "later").start({ tenant: "zeta", delay: 3_600_000 });
+  const shown = await ok(shop.cinema("queues mail"));
+  assertMatch(shown, /WAITING +DELAYED +LONGEST WAIT\nmail +paused +- +0 +- +24 +1 /);
+  assertMatch(shown, /DELAYED +OVERRIDES\nzeta +active +0 +- +2 +1\b[^]*\nand 3 more; --group shows any of them\n$/);
+});
+
 Deno.test("pausing a queue needs admin", async () => {
   await using shop = await openShop(undefined, { control: true });
   await fails(shop.cinema("pause-queue order"), /admin: true/);
