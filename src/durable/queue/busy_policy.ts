@@ -83,14 +83,17 @@ export class BusyPolicy {
     if (newJobs.length === 0) return;
     const members = busy === "wait" || capacity >= ALL_JOBS ? [] : await this.#membersOf(group, capacity);
     const dismissed = new Map<StoredJob, Dismissal>();
-    const inOrder = newJobs.toSorted(bySerial);
+    const inOrder = newJobs.toSorted(byArrival);
     for (const job of inOrder) {
       const isFull = busy !== "wait" && members.length >= capacity;
       if (isFull && busy === "replace") {
-        dismissed.set(members.shift()!, { reason: `The workflow was replaced by "${job.key}"` });
+        // The old queue may have replaced a migrated job already, which must not replace its successor in turn.
+        const isOvertaken = migratedPlaceOf(job) < 0 && job.run < members[0]!.run;
+        const [loser, winner] = isOvertaken ? [job, members[0]!] : [members.shift()!, job];
+        dismissed.set(loser, { reason: `The workflow was replaced by "${winner.key}"` });
       }
       if (isFull && busy === "skip") dismissed.set(job, SKIPPED);
-      else members.push(job);
+      else if (!dismissed.has(job)) members.push(job);
     }
     // Dismiss first. If the term then ends, the next one finds room for the jobs that were to stay.
     await Promise.all([...dismissed].map(([job, dismissal]) => this.#send(job, dismissal)));
@@ -105,7 +108,7 @@ export class BusyPolicy {
     const limit = Math.min(capacity + QUEUE_PAGE, ALL_JOBS);
     const jobs = await store.jobsOfGroups(kind, ["waiting", ...ADMITTED_STATES], [group], limit);
     return jobs.filter(({ isDismissed, groupLender }) => !isDismissed && groupLender === undefined)
-      .sort((a, b) => Number(a.state === "waiting") - Number(b.state === "waiting") || bySerial(a, b));
+      .sort((a, b) => Number(a.state === "waiting") - Number(b.state === "waiting") || byArrival(a, b));
   }
 
   #send({ key, run, version }: StoredJob, dismissal: Dismissal): Promise<unknown> {
@@ -113,6 +116,10 @@ export class BusyPolicy {
   }
 }
 
-function bySerial(a: StoredJob, b: StoredJob): number {
-  return a.serial - b.serial;
+function byArrival(a: StoredJob, b: StoredJob): number {
+  return migratedPlaceOf(a) - migratedPlaceOf(b) || a.serial - b.serial;
+}
+
+function migratedPlaceOf({ place = 0 }: StoredJob): number {
+  return Math.min(place, 0);
 }

@@ -21,6 +21,7 @@ import { isJob, JobBoard } from "./job_board.ts";
 import { FIRST_HEAD, type Lane } from "./lane.ts";
 import { GRANTS_IN_FLIGHT_MAX, LIMITS_ADOPTED_EVERY_MS, QUEUE_AUDIT, QUEUE_PAGE } from "./limits.ts";
 import type { Booking, DecisionReply, GroupSettings, JobChange, JobReport, QueueSettings } from "./messages.ts";
+import { migrateQueue } from "./migration.ts";
 import { isSameJson, UNLIMITED } from "./overrides.ts";
 import type { Holder } from "./slots.ts";
 import { askOwnQueue, DispatcherTerm } from "./term.ts";
@@ -38,6 +39,8 @@ export class Dispatcher implements BoardSource {
   readonly kind: string;
   readonly store: BoardSource["store"];
   readonly now: () => number;
+  /** Resolves once the queue has no jobs of an earlier format, or the dispatcher is closed. */
+  readonly migrated: PromiseWithResolvers<void> = Promise.withResolvers();
   readonly #shard: Shard;
   readonly #term: DispatcherTerm;
   readonly #board: JobBoard = new JobBoard();
@@ -127,6 +130,7 @@ export class Dispatcher implements BoardSource {
 
   close(): void {
     this.#term.end();
+    this.migrated.resolve();
     this.#auditTimer?.cancel();
     this.#rateTimer?.cancel();
   }
@@ -159,6 +163,9 @@ export class Dispatcher implements BoardSource {
 
   async #beginTerm(): Promise<void> {
     const settings = await askOwnQueue(this.#shard, this.kind, { type: "beginTerm", id: this.#term.id });
+    // The reports are dropped, because nothing has been read yet that they could outdate.
+    if (settings?.unmigrated !== undefined) await migrateQueue(this.#term, () => this.#jobInbox.length = 0);
+    this.migrated.resolve();
     this.#hasTerm = true;
     // The inbox ends with the latest settings, if they have changed since the dispatcher was created.
     if (settings !== undefined) this.#applySettings(settings);

@@ -3,12 +3,14 @@
  * @module
  */
 
+import { waitAtMost } from "../../base/waiting/delay.ts";
 import type { Shard } from "../host/shard.ts";
 import { ADMITTED_STATES, backlogOf, type CensusRequest, type JobCensus, type JobCounts } from "../store/jobs.ts";
 import { PAUSED_INDEFINITELY } from "./group_rules.ts";
-import { CENSUS_REUSE, QUEUE_SEARCH_MAX, QUEUE_SHOWN_MAX } from "./limits.ts";
+import { CENSUS_REUSE, MIGRATION, QUEUE_SEARCH_MAX, QUEUE_SHOWN_MAX } from "./limits.ts";
 import type { StoredStatus } from "./messages.ts";
 import type { QueueStatus } from "./options.ts";
+import { queuesIn } from "./shard_queues.ts";
 import { askOwnQueue } from "./term.ts";
 
 type ShownCounts = Pick<QueueStatus, "running" | "idle" | "waiting" | "delayed">;
@@ -30,9 +32,14 @@ export class StatusReader {
   /** Returns undefined if the kind never had a queue. With `only`, the status lists only that group. */
   async read(only: string | undefined): Promise<StoredStatus | undefined> {
     const [shard, kind] = [this.#shard, this.#kind];
-    const stored = await askOwnQueue(shard, kind, { type: "look" });
+    let stored = await askOwnQueue(shard, kind, { type: "look" });
+    if (stored?.settings.unmigrated !== undefined) {
+      const migrated = queuesIn(shard).dispatcherOf(kind)?.migrated.promise;
+      if (migrated !== undefined) await waitAtMost(shard.clock, MIGRATION.statusWaitMs, migrated);
+      stored = await askOwnQueue(shard, kind, { type: "look" });
+    }
     if (stored === undefined) return undefined;
-    const { limits, hosted, overrides, isPaused, pausedUntil, ruleCounts } = stored.settings;
+    const { limits, hosted, overrides, isPaused, pausedUntil, ruleCounts, unmigrated = 0 } = stored.settings;
     const ruled = only === undefined ? stored.ruledGroups : [only];
     const { total, groupCount, groups } = await this.#count(ruled, only, (ruleCounts?.paused ?? 0) > 0);
     const withJobs = [...groups.keys()].filter((name) => hasJobs(groups.get(name)!))
@@ -51,7 +58,7 @@ export class StatusReader {
       ruleCounts,
       ...overrides && { overrides },
       ...isPaused && { isPaused, ...pausedUntil !== undefined && { pausedUntil } },
-      ...shownCounts(total, countsWork),
+      ...shownCounts({ ...total, waiting: total.waiting + unmigrated }, countsWork),
       oldestMs: Math.max(0, Math.floor(shard.now()) - since),
       runningKeys: await this.#runningKeys(total, countsWork),
       groups: shown.map((name) => {

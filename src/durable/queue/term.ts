@@ -5,7 +5,7 @@
 
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Sleeper } from "../../base/waiting/delay.ts";
-import type { MessageOfType, Reply } from "../../message.ts";
+import type { AnyMessage, MessageOfType, Reply } from "../../message.ts";
 import { DELIVERY_TIMEOUT_MS, RETRY } from "../common/limits.ts";
 import type { Shard } from "../host/shard.ts";
 import { newClaimId } from "../store/store.ts";
@@ -47,13 +47,10 @@ export class DispatcherTerm {
     key: string,
     decision: Omit<Grant, "term"> | Omit<Judgement, "term">,
   ): Promise<DecisionReply | undefined> {
-    const entityId = entityIdOf(this.kind, key);
     const message = { ...decision, term: this.id };
-    const { routes, isShared } = this.shard;
-    const options = isShared ? { timeout: DELIVERY_TIMEOUT_MS, signal: this.#ended.signal } : { timeout: Infinity };
     for (let failures = 1; !this.isOver; failures++) {
       try {
-        const reply = await routes.to(entityId).send(entityId, message, options);
+        const reply = await this.send(key, message);
         if (reply === undefined && !this.isOver) this.#onFenced();
         return this.isOver ? undefined : reply as DecisionReply;
       } catch {
@@ -62,6 +59,14 @@ export class DispatcherTerm {
       }
     }
     return undefined;
+  }
+
+  /** Sends a message to a journal once. */
+  send(key: string, message: AnyMessage): Promise<unknown> {
+    const entityId = entityIdOf(this.kind, key);
+    const { routes, isShared } = this.shard;
+    const options = isShared ? { timeout: DELIVERY_TIMEOUT_MS, signal: this.#ended.signal } : { timeout: Infinity };
+    return routes.to(entityId).send(entityId, message, options);
   }
 
   /** Waits before the next attempt, unless the term ends or `retryNow` is called. */

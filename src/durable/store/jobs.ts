@@ -33,7 +33,10 @@ export interface JobRow extends JobVersion {
   readonly state: JobState;
   readonly group: string;
   readonly priority: number;
-  /** Only if `ready`: the job is ordered as if it had started at this time. */
+  /**
+   * If `ready`, the job is ordered as if it had started at this time. Otherwise only a job from an earlier format has a
+   * place, which is negative, and keeps its order.
+   */
   readonly place?: number | undefined;
   /** Only if `ready`: since when, as Unix time in milliseconds. */
   readonly since?: number | undefined;

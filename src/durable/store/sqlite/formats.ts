@@ -94,8 +94,9 @@ const FORMAT_6: readonly string[] = [
   // Each index ends with `serial`, which is the row id.
   "create index job_of_group on job(kind, state, group_name, priority, place)",
   "create index job_heads on job(kind, state, priority, group_name) where state in ('new', 'waiting', 'ready')",
-  "create index job_lender on job(lender, kind, priority) where state = 'waiting' and lender <> ''",
-  "create index job_group_lender on job(group_lender, kind, priority) where state = 'waiting' and group_lender <> ''",
+  "create index job_lender on job(lender, kind, priority, place) where state = 'waiting' and lender <> ''",
+  `create index job_group_lender on job(group_lender, kind, priority, place)
+    where state = 'waiting' and group_lender <> ''`,
   // The term of the dispatcher that may grant the slots of a kind.
   "create table dispatcher(kind text primary key, term text not null) without rowid",
 ];
