@@ -162,7 +162,6 @@ export const HEAVY: readonly string[] = [
   "tests/src/durable/common/time_slices_",
   "tests/src/durable/host/slow_actors_",
   "tests/src/durable/queue/many_groups_",
-  "tests/src/durable/queue/pre_admission_",
   "tests/src/durable/schedule/calendar_memory_",
   "tests/src/durable/sharding/ownership/balancer_",
   "tests/src/durable/workflow/client/call_queues_",

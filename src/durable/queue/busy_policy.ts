@@ -60,8 +60,13 @@ export class BusyPolicy {
   }
 
   async #retry(work: () => Promise<void>, ended: () => void): Promise<void> {
-    for (let failures = 1; !this.#term.isOver && await work().then(() => false, () => true); failures++) {
-      await this.#term.backOff(failures);
+    for (let failures = 1; !this.#term.isOver; failures++) {
+      try {
+        await work();
+        break;
+      } catch (error) {
+        await this.#term.failed(error, failures);
+      }
     }
     ended();
     this.#proceed();

@@ -153,9 +153,8 @@ export class Dispatcher implements BoardSource {
         // Use what was read before further reports outdate it, or a stream of urgent jobs could keep all from starting.
         const booking = this.#grantJobs();
         if (booking.length > 0) await this.#book(booking);
-      } catch {
-        // The shard reports a store that fails.
-        await this.#term.backOff(++failures);
+      } catch (error) {
+        await this.#term.failed(error, ++failures);
       }
     }
     this.#isLooping = false;

@@ -5,6 +5,7 @@
 
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Sleeper } from "../../base/waiting/delay.ts";
+import { MessageError } from "../../errors/message_errors.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../../message.ts";
 import { DELIVERY_TIMEOUT_MS, RETRY } from "../common/limits.ts";
 import type { Shard } from "../host/shard.ts";
@@ -67,6 +68,12 @@ export class DispatcherTerm {
     const { routes, isShared } = this.shard;
     const options = isShared ? { timeout: DELIVERY_TIMEOUT_MS, signal: this.#ended.signal } : { timeout: Infinity };
     return routes.to(entityId).send(entityId, message, options);
+  }
+
+  /** Reports a failed read, and backs off. The shard itself reports why a message to the queue's actor has failed. */
+  async failed(error: unknown, failures: number): Promise<void> {
+    if (!this.isOver && !(error instanceof MessageError)) this.shard.jobsUnread(error);
+    await this.backOff(failures);
   }
 
   /** Waits before the next attempt, unless the term ends or `retryNow` is called. */

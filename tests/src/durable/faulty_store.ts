@@ -11,7 +11,10 @@ export type Fault = "full" | "refused" | "lost before" | "lost after" | "late";
 
 const LOST = new Error("The answer was lost");
 
-const SLOW_READS = ["load", "eventsAfter", "answered", "dueTimers", "tells", "collections", "rowsAt", "rowsIn"];
+const SLOW_READS = [
+  ...["load", "eventsAfter", "answered", "dueTimers", "tells", "collections", "rowsAt", "rowsIn"],
+  ...["jobsOfGroups", "jobsInStates", "jobHeads", "borrowers"],
+];
 
 /** Wraps a store, and injects faults into its commits and reads. */
 export class FaultyStore implements Store {

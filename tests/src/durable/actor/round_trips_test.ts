@@ -36,7 +36,7 @@ test("the lookup of an idempotency key overlaps with the commit of the previous 
   }, { store, clock });
 });
 
-test("a queue slot passes to the next job in three commits, and a backlog is read in pages", async () => {
+test("a queue slot passes to the next job in two commits, and a backlog is read in pages", async () => {
   const count = 150;
   const store = new FaultyStore(new MemoryStore({ forgets: false }));
   const world = { store, clock: new ManualClock(), options: { queue: { limit: 1 } } };
@@ -49,14 +49,14 @@ test("a queue slot passes to the next job in three commits, and a backlog is rea
   let [commits, reads] = [0, 0];
   store.fault = () => void commits++;
   store.failsRead = (method) => {
-    if (method.startsWith("rows")) reads++;
+    if (method.startsWith("job")) reads++;
     return false;
   };
   await live(oneStep, async (_, _clock, entities) => {
     await entities.resumeQueue(Jobs);
     await at(entities, `${count - 1}`).result();
   }, world);
-  assertEquals(Math.round(commits / count), 3);
+  assertEquals(Math.round(commits / count), 2);
   assertLess(reads, count / 5);
 });
 
