@@ -23,8 +23,8 @@ export const queues: Checker<Setup, Step> = {
   lawsOfFaults: SHUTDOWN_LAWS,
   calls: ["Entities.limitQueue", "Entities.pauseQueue", "Entities.resumeQueue"],
   seeds: {
-    gate: [34, 36, 50, 66, 68, 83, 102, 104],
-    faultless: [1, 4],
+    gate: [6, 8, 10, 14, 18, 30, 35, 42],
+    faultless: [8],
     slow: 100,
   },
   draw,
@@ -34,7 +34,7 @@ export const queues: Checker<Setup, Step> = {
 /** A job returns the numbers of the attempts whose results were stored. */
 const Jobs: Workflow<Job, number[]> = workflow<Job, number[]>("job");
 
-const SLEEP_MS = 1_500;
+const WAIT_MS = 1_500;
 const PATIENT = { timeout: 120_000 };
 /** Longer than the timeout of a delivery and the longest backoff after it, plus the work of all jobs. */
 const DRAIN_MS_MAX = 200_000;
@@ -71,11 +71,16 @@ class Scene {
 
   #host(entities: Entities, run: Run): void {
     const { hosted, idleTimeout } = this.#setup;
-    entities.host(Jobs, async ({ steps, workMs }, { key, step, sleep }) => {
+    entities.host(Jobs, async ({ steps, workMs, waitsFor }, { key, step, sleep }) => {
       const attempts: number[] = [];
       for (let index = 0; index < steps; index++) {
-        if (index > 0) await sleep(SLEEP_MS);
-        attempts.push(await step("work", () => this.#work(run, key, workMs)));
+        const wait = index > 0 ? waitsFor : undefined;
+        if (wait === "sleep") await sleep(WAIT_MS);
+        const result = await step("work", ({ attempt }) => {
+          if (wait === "retry" && attempt === 1) throw new Error("The first attempt fails");
+          return this.#work(run, key, workMs);
+        }, { backoff: () => WAIT_MS, tries: Infinity });
+        attempts.push(result);
       }
       return attempts;
     }, { idleTimeout, queue: { ...hosted, group: ({ group }) => group } });
@@ -138,7 +143,7 @@ class Scene {
     const lifted = { limit: Infinity, rate: high, groupRate: high };
     await this.#recorded(undefined, lifted, entities.limitQueue(Jobs, lifted, PATIENT));
     await this.#recorded(undefined, { pause: null }, entities.resumeQueue(Jobs, PATIENT));
-    const ofGroup = { groupLimit: null, groupRate: null };
+    const ofGroup = { groupConcurrency: null, groupLimit: null, groupRate: null };
     for (const group of GROUPS) {
       await this.#recorded(group, ofGroup, entities.limitQueue(Jobs, ofGroup, { group, ...PATIENT }));
     }

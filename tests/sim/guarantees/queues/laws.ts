@@ -8,13 +8,13 @@ import type { QueueStatus } from "@cinema/cinema/durable";
 import type { History } from "../runner/history.ts";
 import { isFirstStart } from "../world/calm.ts";
 import type { Replicas } from "../world/replicas.ts";
-import { GROUPS, type LimitName } from "./plan.ts";
+import { GROUPS, LIMIT_NAMES, type LimitName } from "./plan.ts";
 import type { Period, Settings } from "./settings.ts";
 
 export const LAWS = {
   "the limits in force hold": "No job is admitted beyond a group's override, the queue's override or the hosted limit.",
   "the rates in force hold": "No period has more admissions than the rate that is in force for the queue or a group.",
-  "a pause holds": "No job is admitted while its group or its queue is paused.",
+  "a pause holds": "No job begins, retries or continues after a sleep while its group or its queue is paused.",
   "a paused group delays no other": "The jobs of the other groups end while a group stays paused.",
   "a change is stored": "The status shows what the latest calls have set, whatever has failed since.",
   "a released queue drains": "When all overrides and pauses are removed, each job ends, and no slot stays taken.",
@@ -58,11 +58,10 @@ export class Judge {
       this.#checkLimit("groupLimit", group, own);
       this.#checkRate("groupRate", group, own);
     }
-    for (const job of jobs) this.#checkPauses(job);
-    // With a `concurrency`, a job queues again after each sleep.
-    const hasConcurrency = !this.#settings.inForce("concurrency", undefined, { from: 0, to: Infinity })
-      .includes(undefined);
-    for (const step of hasConcurrency ? steps : []) this.#checkPauses(step);
+    for (const [group, own] of Map.groupBy(steps, ({ group }) => group)) {
+      this.#checkLimit("groupConcurrency", group, own);
+    }
+    for (const step of steps) this.#checkPauses(step);
   }
 
   /** Compares a status that was read during `period` with the calls that were made before. */
@@ -70,7 +69,7 @@ export class Judge {
     for (const group of [undefined, ...GROUPS]) {
       const shown = group === undefined ? status : status.groups.find(({ name }) => name === group);
       const overrides: QueueStatus["overrides"] = shown?.overrides;
-      for (const name of ["concurrency", "limit", "rate", "groupLimit", "groupRate"] as const) {
+      for (const name of LIMIT_NAMES) {
         const possible = this.#settings.stored(name, group, period);
         if (!possible.includes(undefined)) this.#history.cover("a change is stored");
         if (possible.some((value) => isDeepStrictEqual(value, overrides?.[name]))) continue;

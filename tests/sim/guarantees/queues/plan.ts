@@ -17,11 +17,12 @@ export interface Setup extends ReplicasSetup {
   readonly hosted: QueueOverrides;
 }
 
-/** A job runs its steps one after the other, and sleeps between them. */
+/** A job runs its steps one after the other, and waits between them: for a sleep, or for a retry. */
 export interface Job {
   readonly group: string;
   readonly steps: number;
   readonly workMs: number;
+  readonly waitsFor: "sleep" | "retry";
 }
 
 /** Starts several equal jobs at once, so that they compete for slots. */
@@ -44,7 +45,14 @@ export type Change =
 
 export type Step = Fault | Burst | Change;
 
-const LIMIT_NAMES: readonly LimitName[] = ["concurrency", "limit", "rate", "groupLimit", "groupRate"];
+export const LIMIT_NAMES: readonly LimitName[] = [
+  "concurrency",
+  "limit",
+  "rate",
+  "groupConcurrency",
+  "groupLimit",
+  "groupRate",
+];
 
 export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } {
   // A history uses only some of the limits, because the lowest one hides the others.
@@ -56,7 +64,12 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     kind: "burst",
     ...drawMoment(dice, faults),
     keys: dice.times(2 + dice.below(4), (index) => `job-${burst}-${index}`),
-    job: { group: dice.pick(GROUPS), steps: dice.pick([1, 1, 2]), workMs: dice.pick([20, 400, 1_200]) },
+    job: {
+      group: dice.pick(GROUPS),
+      steps: dice.pick([1, 2]),
+      workMs: dice.pick([20, 400, 1_200]),
+      waitsFor: dice.pick(["sleep", "retry"]),
+    },
   }));
   const changes = dice.times(4 + dice.below(8), () => drawChange(dice, names, drawMoment(dice, faults)));
   return { setup, steps: [...faults, ...bursts, ...changes] };

@@ -110,9 +110,10 @@ async function read(entities: Entities, operators: readonly Operator[], reportin
   return (history) => {
     history.cover("a repaired workflow ends", "no slot leaks");
     for (const { key } of open) history.violate("a repaired workflow ends", `${key} has not ended`, key.split("f")[0]!);
-    for (const { running, waiting, idle = 0, runningKeys } of queues) {
-      if (running + waiting + idle === 0) continue;
-      history.violate("no slot leaks", `${running} run, ${waiting} wait, and ${idle} are idle`, ...runningKeys);
+    for (const { running, waiting, idle = 0, delayed = 0, runningKeys } of queues) {
+      if (running + waiting + idle + delayed === 0) continue;
+      const text = `${running} run, ${waiting} wait, ${idle} are idle, and ${delayed} are delayed`;
+      history.violate("no slot leaks", text, ...runningKeys);
     }
     for (const verdict of verdicts) verdict(history);
     reporting.judge(history);

@@ -107,7 +107,7 @@ const KILLS_MAX = 3;
 const QUEUES: readonly Setup["queue"][] = [
   { groupLimit: 1 },
   { groupLimit: 1, limit: 2 * ORDERS },
-  { groupLimit: 1, concurrency: 2 * ORDERS },
+  { groupLimit: 1, concurrency: 2 * ORDERS, groupConcurrency: 1 },
 ];
 
 export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } {

@@ -159,6 +159,8 @@ export class Replicas {
     this.#service = service;
     fleet.at(CHAOS_TO_MS, () => this.#waitingForMove.length = 0);
     await fleet.play();
+    // An idle replica may not have made the commit at which it was to be killed.
+    for (const run of fleet.up) run.storeLink.onCommit = () => {};
     await fleet.advance(RECOVERY_MS);
     const edge = fleet.runOf(setup.steadyHost ?? setup.hosts[0]!)!;
     await fleet.sim.run(service.calmDown(edge), READ_MS_MAX);
