@@ -5,6 +5,7 @@
  *     deno task bench durable-peers rooms cinema workerd           # one part, on some systems
  *     deno task bench durable-peers workflows postgres --rounds=5
  *     deno task bench durable-peers jobs distance
+ *     deno task bench durable-peers backlog                        # 20,000 jobs, added and then drained
  *     deno task bench durable-peers waits sizes requests           # jobs that do work
  *     deno task bench durable-peers --smoke                        # only shows that all of them work
  *

@@ -14,6 +14,7 @@ const PARTS = [
   "memory",
   "distance",
   "jobs",
+  "backlog",
   "waits",
   "sizes",
   "requests",
@@ -21,7 +22,7 @@ const PARTS = [
 /** The parts for systems that can run as a fleet of workers. */
 const FLEET_PARTS: Options["parts"] = ["waits", "sizes", "requests"];
 /** The parts that have no systems of their own. */
-const COMMON_PARTS = PARTS.filter((part) => !FLEET_PARTS.includes(part) && !SYSTEMS.some(({ only }) => only === part));
+const COMMON_PARTS = PARTS.filter((part) => !SYSTEMS.some((system) => ownPartsOf(system).includes(part)));
 
 /** What to measure. */
 export interface Options {
@@ -50,9 +51,12 @@ export function optionsOf(args: readonly string[]): Options {
   return { systems, parts, rounds };
 }
 
-function partsOf({ only, fleet }: System): Options["parts"] {
-  if (only === undefined) return COMMON_PARTS;
-  return fleet === undefined ? [only] : [only, ...FLEET_PARTS];
+function partsOf(system: System): Options["parts"] {
+  return system.only === undefined ? COMMON_PARTS : ownPartsOf(system);
+}
+
+function ownPartsOf({ only, fleet, backlog }: System): Options["parts"] {
+  return [...only ? [only] : [], ...backlog ? ["backlog" as const] : [], ...fleet ? FLEET_PARTS : []];
 }
 
 function namedOrAll<T>(all: readonly T[], isNamed: (one: T) => boolean): readonly T[] {

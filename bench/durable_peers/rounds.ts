@@ -9,6 +9,7 @@ import { strictEqual } from "node:assert";
 import { delay } from "@std/async";
 import { succeed } from "../../.tools/postgres/binaries.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
+import { measureBacklog } from "./backlog.ts";
 import { mixedJobs, requestsBesideJobs, unevenJobs } from "./fleet.ts";
 import { optionsOf } from "./options.ts";
 import { relayTo } from "./relay.ts";
@@ -149,7 +150,25 @@ function setUp(contender: Contender): Promise<void> {
 async function measure(contender: Contender): Promise<void> {
   const { system, fleet } = contender;
   if (system.only === undefined || parts.includes(system.only)) await measureAlone(contender);
+  if (system.backlog !== undefined && parts.includes("backlog")) await measureOnEmptyStore(system, system.backlog);
   if (fleet !== undefined) await measureFleet(system, fleet, ++contender.fleetRounds);
+}
+
+/** Each backlog has a server of its own, whose CPU time and size are then those of this system and round alone. */
+async function measureOnEmptyStore(system: System, commandsFor: System["commands"]): Promise<void> {
+  const signal = AbortSignal.any([interruption.signal, AbortSignal.timeout(ROUND_MS_MAX)]);
+  await using postgres = system.isOnPostgres && await PostgresServer.start({ settings: DURABLE });
+  await using running = new Running(commandsFor(postgres?.url ?? await Deno.makeTempDir({ dir: root })), signal);
+  try {
+    const { addedPerSecond, drainedPerSecond, cpuUs, bytes } = await measureBacklog(running, postgres);
+    record(system, "backlog added", addedPerSecond);
+    record(system, "backlog drained", drainedPerSecond);
+    record(system, "backlog cpu", cpuUs);
+    if (bytes !== undefined) record(system, "backlog bytes", bytes);
+  } catch (error) {
+    console.error(running.log);
+    throw signal.aborted ? signal.reason : error;
+  }
 }
 
 async function measureAlone(contender: Contender): Promise<void> {

@@ -67,13 +67,17 @@ export class Running implements AsyncDisposable {
 
   /** Waits up to 5 s until it uses under a tenth of a core, so that no workload pays for earlier work. */
   async settle(): Promise<void> {
-    // The 14th and 15th field are hundredths of a second in user and in kernel mode.
-    const ticks = () => this.#sum("stat", /\) (?:\S+ ){11}(\d+) (\d+)/);
     for (let tries = 0; tries < 20; tries++) {
-      const before = ticks();
+      const before = this.cpuMs();
       await delay(250);
-      if (ticks() - before < 3) return;
+      if (this.cpuMs() - before < 30) return;
     }
+  }
+
+  /** The CPU time that its processes have used. */
+  cpuMs(): number {
+    // The 14th and 15th field are hundredths of a second in user and in kernel mode.
+    return 10 * this.#sum("stat", /\) (?:\S+ ){11}(\d+) (\d+)/);
   }
 
   /** The resident memory of its processes, now and at the peak of each. */

@@ -34,6 +34,8 @@ export interface System {
   readonly commands: (place: string, redisRelay?: number) => string[][];
   /** The same for jobs that do work; see `FleetOptions.commands`. */
   readonly fleet?: (place: string) => string[][];
+  /** The same for a backlog; see `backlog_worker.ts`. */
+  readonly backlog?: (place: string) => string[][];
   /** Completes the first start. Rejects while the processes are not ready. */
   readonly register?: () => Promise<unknown>;
 }
@@ -142,6 +144,7 @@ export const SYSTEMS: readonly System[] = [
     hasTenants: true,
     commands: onDeno("cinema_jobs.ts"),
     fleet: onDeno("cinema_fleet.ts"),
+    backlog: onDeno("cinema_backlog.ts"),
   },
   {
     id: "cinema-limit",
@@ -150,6 +153,7 @@ export const SYSTEMS: readonly System[] = [
     isOnPostgres: true,
     hasTenants: true,
     commands: onDeno("cinema_jobs.ts", "--limit"),
+    backlog: onDeno("cinema_backlog.ts", "--limit"),
   },
   {
     id: "dbos-queue",
@@ -165,6 +169,7 @@ export const SYSTEMS: readonly System[] = [
     only: "jobs",
     isPeer: true,
     commands: bullMq("bullmq.ts", "--global"),
+    backlog: bullMq("bullmq_backlog.ts", "--global"),
   },
   {
     id: "cinema-steps",
@@ -182,8 +187,17 @@ export const SYSTEMS: readonly System[] = [
     isPeer: true,
     commands: onNode("graphile.ts"),
     fleet: onNode("graphile_fleet.ts"),
+    backlog: onNode("graphile_backlog.ts"),
   },
-  { id: "pg-boss", title: "pg-boss", only: "jobs", isOnPostgres: true, isPeer: true, commands: onNode("pg_boss.ts") },
+  {
+    id: "pg-boss",
+    title: "pg-boss",
+    only: "jobs",
+    isOnPostgres: true,
+    isPeer: true,
+    commands: onNode("pg_boss.ts"),
+    backlog: onNode("pg_boss_backlog.ts"),
+  },
   {
     id: "bullmq",
     title: "BullMQ",
@@ -191,6 +205,7 @@ export const SYSTEMS: readonly System[] = [
     isPeer: true,
     commands: bullMq("bullmq.ts"),
     fleet: bullMq("bullmq_fleet.ts"),
+    backlog: bullMq("bullmq_backlog.ts"),
   },
 ];
 
