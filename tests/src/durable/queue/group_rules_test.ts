@@ -93,15 +93,16 @@ test("a new period of the queue's groupRate leaves the window of a group's own r
 });
 
 test("a new period counts all admissions of a group that has more than one turn can move", () => {
-  const meter = new Meter();
-  const count = QUEUE_SWEEP_ROWS + 20;
+  const count = 2 * QUEUE_SWEEP_ROWS + 20;
   let begun = 0;
-  return meter.live({ groupRate: { count, per: MINUTE } }, async (entities, clock) => {
+  return new Meter(new MemoryStore()).live({ groupRate: { count, per: MINUTE } }, async (entities, clock) => {
     await startJobs(entities, { a: count + 5 });
-    await clock.advance(MINUTE - 1);
+    await clock.advance(SECOND);
     await entities.limitQueue(Jobs, { groupRate: { count: count + 2, per: HOUR } }, { group: "a" });
-    await clock.advance(10 * MINUTE);
-    assertEquals(begun, count + 2);
+    for (const ms of [SECOND, 10 * MINUTE]) {
+      await clock.advance(ms);
+      assertEquals(begun, count + 2);
+    }
   }, () => Promise.resolve(begun++));
 });
 

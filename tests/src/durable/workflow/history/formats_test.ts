@@ -12,6 +12,7 @@ import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
 import { assertForksContinue } from "../fixtures/forks.ts";
+import { assertGroupAdmissionsCount } from "../fixtures/group_admissions.ts";
 import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
 import { assertQueueOverridesContinue } from "../fixtures/queue_overrides.ts";
 import { assertReceiptsAreRead } from "../fixtures/receipts.ts";
@@ -100,6 +101,12 @@ Deno.test("a queue in a stored fixture keeps its overrides and its paused groups
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertQueueOverridesContinue(store, new ManualClock());
+  }));
+
+Deno.test("the admissions of groups in a stored fixture count under a new period", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertGroupAdmissionsCount(store, new ManualClock());
   }));
 
 Deno.test("strict workflows in a stored fixture resume with their branches, shields, time and random values", () =>
