@@ -78,6 +78,11 @@ export class Dispatcher implements BoardSource {
     this.#wake();
   }
 
+  /** How many jobs count toward `concurrency`. */
+  get working(): number {
+    return this.#board.slots.working;
+  }
+
   /** Takes the changes that a process has committed. */
   report({ changes, limits, needsAudit }: JobReport): void {
     const differs = limits !== undefined && this.#hasTerm && !isSameJson(limits, this.#settings?.hosted);

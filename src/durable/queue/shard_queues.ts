@@ -44,7 +44,8 @@ export class ShardQueues {
 
   async perform(kind: string, operation: QueueOperation): Promise<unknown> {
     if (operation.name === "queue.status") {
-      if (!this.#statusReaders.has(kind)) this.#statusReaders.set(kind, new StatusReader(this.#shard, kind));
+      const working = (): number => this.#dispatchers.get(kind)?.working ?? 0;
+      if (!this.#statusReaders.has(kind)) this.#statusReaders.set(kind, new StatusReader(this.#shard, kind, working));
       const status = await this.#statusReaders.get(kind)!.read(operation.group);
       if (status === undefined) this.#statusReaders.delete(kind);
       return status;

@@ -21,12 +21,15 @@ const NO_JOBS: JobCounts = { delayed: 0, waiting: 0, working: 0, idle: 0, ready:
 export class StatusReader {
   readonly #shard: Shard;
   readonly #kind: string;
+  readonly #working: () => number;
   /** The latest census, if it was slow. */
   #reused: { readonly census: JobCensus; readonly until: number } | undefined;
 
-  constructor(shard: Shard, kind: string) {
+  /** `working` tells how many jobs the dispatcher counts as working. */
+  constructor(shard: Shard, kind: string, working: () => number) {
     this.#shard = shard;
     this.#kind = kind;
+    this.#working = working;
   }
 
   /** Returns undefined if the kind never had a queue. With `only`, the status lists only that group. */
@@ -52,20 +55,23 @@ export class StatusReader {
     const unpaused = withJobs.filter((name) => rules.get(name)?.pausedUntil === undefined);
     const since = Math.min(...unpaused.map((name) => groups.get(name)!.since ?? Infinity));
     const countsWork = limits.concurrency !== undefined || limits.groupConcurrency !== undefined;
+    // The table also counts the jobs that have freed their slots, and whose ends are about to be stored.
+    const workingMax = Math.max(limits.concurrency ?? Infinity, this.#working());
+    const capped = (counts: JobCounts): JobCounts => ({ ...counts, working: Math.min(counts.working, workingMax) });
     return {
       limits,
       hosted,
       ruleCounts,
       ...overrides && { overrides },
       ...isPaused && { isPaused, ...pausedUntil !== undefined && { pausedUntil } },
-      ...shownCounts({ ...total, waiting: total.waiting + unmigrated }, countsWork),
+      ...shownCounts(capped({ ...total, waiting: total.waiting + unmigrated }), countsWork),
       oldestMs: Math.max(0, Math.floor(shard.now()) - since),
-      runningKeys: await this.#runningKeys(total, countsWork),
+      runningKeys: await this.#runningKeys(capped(total), countsWork),
       groups: shown.map((name) => {
         const { pausedUntil, ...overrides } = rules.get(name) ?? {};
         return {
           name,
-          ...shownCounts(groups.get(name) ?? NO_JOBS, countsWork || overrides.groupConcurrency !== undefined),
+          ...shownCounts(capped(groups.get(name) ?? NO_JOBS), countsWork || overrides.groupConcurrency !== undefined),
           ...Object.keys(overrides).length > 0 && { overrides },
           ...pausedUntil !== undefined && { isPaused: true, ...pausedUntil !== PAUSED_INDEFINITELY && { pausedUntil } },
         };
@@ -97,7 +103,7 @@ export class StatusReader {
     const states = countsWork ? ["working"] as const : ADMITTED_STATES.filter((state) => state !== "aside");
     const jobs = await this.#shard.store.jobsInStates(this.#kind, states, QUEUE_SHOWN_MAX);
     const inOrder = jobs.toSorted((a, b) => a.group === b.group ? a.serial - b.serial : a.group < b.group ? -1 : 1);
-    return inOrder.slice(0, QUEUE_SHOWN_MAX).map(({ key }) => key);
+    return inOrder.slice(0, Math.min(countsWork ? working : Infinity, QUEUE_SHOWN_MAX)).map(({ key }) => key);
   }
 }
 
