@@ -23,6 +23,7 @@ import { GRANTS_IN_FLIGHT_MAX, LIMITS_ADOPTED_EVERY_MS, QUEUE_AUDIT, QUEUE_PAGE 
 import type { Booking, DecisionReply, GroupSettings, JobChange, JobReport, QueueSettings } from "./messages.ts";
 import { migrateQueue } from "./migration.ts";
 import { isSameJson, UNLIMITED } from "./overrides.ts";
+import { Preloader } from "./preloader.ts";
 import type { Holder } from "./slots.ts";
 import { askOwnQueue, DispatcherTerm } from "./term.ts";
 
@@ -45,6 +46,7 @@ export class Dispatcher implements BoardSource {
   readonly #term: DispatcherTerm;
   readonly #board: JobBoard = new JobBoard();
   readonly #busy: BusyPolicy;
+  readonly #preloader: Preloader;
   /** Undefined until the term is stored, and while the kind has never had a queue. */
   #settings: QueueSettings | undefined;
   #hasTerm = false;
@@ -74,6 +76,7 @@ export class Dispatcher implements BoardSource {
     this.now = shard.now;
     this.#shard = shard;
     this.#term = new DispatcherTerm(shard, kind, onFenced);
+    this.#preloader = new Preloader(this.#board, this.#term);
     this.#busy = new BusyPolicy(this.#term, (group) => this.#busyRuleOf(group));
     this.#wake();
   }
@@ -277,6 +280,7 @@ export class Dispatcher implements BoardSource {
     const overridden = this.#settings!.overrides?.concurrency;
     const concurrency = overridden === UNLIMITED ? undefined : overridden;
     this.#grantsInFlight++;
+    this.#preloader.granted(holder.group);
     const reply = await this.#term.decide(key, { type: "grant", run, version, at, concurrency });
     if (reply === undefined) return;
     this.#jobInbox.push(() => this.#settle(holder, reply));

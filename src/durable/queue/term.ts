@@ -76,6 +76,12 @@ export class DispatcherTerm {
     await this.backOff(failures);
   }
 
+  /** Asks the shard of a job to load its journal. */
+  async preload(key: string): Promise<void> {
+    const options = { timeout: DELIVERY_TIMEOUT_MS, signal: this.#ended.signal };
+    await this.shard.routes.operate(entityIdOf(this.kind, key), { name: "preload" }, options);
+  }
+
   /** Waits before the next attempt, unless the term ends or `retryNow` is called. */
   async backOff(failures: number): Promise<void> {
     if (!this.isOver) await this.#sleeper.sleep(this.shard.clock, backoffMs(failures, RETRY));

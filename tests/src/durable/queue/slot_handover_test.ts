@@ -1,14 +1,14 @@
 // How quickly a slot passes from one job to the next, and that the limits hold all the same.
 
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
-import { MemoryStore, type QueueOptions, type StepContext } from "../../../../src/durable/mod.ts";
+import { type Entities, MemoryStore, type QueueOptions, type StepContext } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
-import { SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { isLong } from "../../../support/long.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../sharding/nodes.ts";
-import { at, type Code, delay, Jobs, live, liveAndDie, newWorld } from "../workflow/jobs.ts";
+import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld } from "../workflow/jobs.ts";
 import { awaitEnds, fill, keysUpTo, play, TRIP_MS } from "./distant.ts";
 
 /** The trips to the store for which a slot is idle between two jobs, in the second half of a backlog. */
@@ -33,15 +33,29 @@ test("a job begins after the stored end of the one before under a limit, and if 
   assertEquals(await idleTrips({ concurrency: 2, limit: 100 }, 20), 2);
 });
 
+test("a slot does not wait for the journal of the next job to be loaded", async () => {
+  const setting = { store: new MemoryStore({ forgets: false }), clock: new ManualClock() };
+  const [keys, begins] = [keysUpTo(60), [] as number[]];
+  const work = () => (begins.push(setting.clock.now()), delay(setting.clock, 20));
+  const host = (entities: Entities) => entities.host(Jobs, (_, { step }) => step("s", work), { queue: { limit: 1 } });
+  await play(({ entities }) => (host(entities), fill(entities, keys)), setting);
+  await play(async ({ entities, clock }) => {
+    host(entities);
+    await entities.resumeQueue(Jobs);
+    while (begins.length < keys.length) await delay(clock, 100);
+  }, setting);
+  assertEquals(begins.at(-1)! - begins.at(-11)!, 10 * (20 + 2 * TRIP_MS));
+});
+
 test("a job whose end is lost after it has freed its slot waits for another one", async () => {
   const { clock, store } = newWorld();
   const options = { queue: { concurrency: 2 } };
   const [began, counts] = [[] as string[], { working: 0, most: 0 }];
-  const codeOf = (msOf: (key: string) => number): Code => (_, { key, step }) =>
+  const codeOf = (work: (key: string) => Promise<void>): Code => (_, { key, step }) =>
     step("work", async () => {
       began.push(key);
       counts.most = Math.max(counts.most, ++counts.working);
-      await delay(clock, msOf(key));
+      await work(key);
       counts.working--;
     });
   // The table as a crash leaves it, if the end of "a" and the beginning of "c" were in different commits.
@@ -51,13 +65,15 @@ test("a job whose end is lost after it has freed its slot waits for another one"
       return commit();
     },
   });
-  await liveAndDie(codeOf((key) => key === "a" ? 10 : 1e9), async (_, clock, entities) => {
+  await liveAndDie(codeOf((key) => key === "a" ? Promise.resolve() : hang()), async (_, clock, entities) => {
+    await entities.pauseQueue(Jobs);
     for (const key of "abcd") await at(entities, key).start(0);
+    await entities.resumeQueue(Jobs);
     await clock.advance(100);
-    assertEquals([began, (await entities.queue(Jobs)).running], [["a", "b", "c"], 2]);
+    assertEquals([began.toSorted(), (await entities.queue(Jobs)).running], [["a", "b", "c"], 2]);
   }, { clock, store: losing, options });
   [began.length, counts.working] = [0, 0];
-  await live(codeOf(() => 1_000), async (_, clock) => {
+  await live(codeOf(() => delay(clock, 1_000)), async (_, clock) => {
     await clock.advance(60_000);
     assertEquals([began.toSorted(), began.at(-1), counts.most], [["a", "b", "c", "d"], "d", 2]);
   }, { clock, store, options });
