@@ -3,8 +3,10 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, type StepDefaults } from "@cinema/cinema/durable";
+import { assertBadJobsAreRefused, assertJobsImport, exportOfJobs } from "../src/durable/queue/exported_jobs.ts";
 import { assertAheadContinues } from "../src/durable/workflow/fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../src/durable/workflow/fixtures/concurrency.ts";
+import { assertOldJobsContinue, readOldJobs } from "../src/durable/workflow/fixtures/old_jobs.ts";
 import { assertPausedQueueContinues } from "../src/durable/workflow/fixtures/paused_queue.ts";
 import { assertQueueOverridesContinue } from "../src/durable/workflow/fixtures/queue_overrides.ts";
 import { assertStandstillContinues } from "../src/durable/workflow/fixtures/standstill.ts";
@@ -25,6 +27,18 @@ Deno.test("Pre-admitted jobs in a stored fixture resume", () => inStore(({ store
 
 Deno.test("Jobs in a stored fixture that yielded their slot during a shard drain resume", () =>
   inStore(({ store }) => assertStandstillContinues(store)));
+
+Deno.test("The jobs of an old queue keep their groups, priorities, order, pauses and callers", () =>
+  inStore(async ({ store }) => {
+    await store.import(new Response(await readOldJobs()).body!);
+    await assertOldJobsContinue(store);
+  }));
+
+Deno.test("An export keeps the groups, the priorities and the order of jobs", async () => {
+  const text = await inStore(({ store }) => exportOfJobs(store));
+  await inStore(({ store }) => assertJobsImport(store, text));
+  await inStore(({ store }) => assertBadJobsAreRefused(store, text));
+});
 
 Deno.test("close() without a timeout starts no waiting step while the shards close one by one", () =>
   inStore(async ({ store }) => {

@@ -13,7 +13,8 @@
  * {"kind":"account","key":"bob","tell":{"type":"deposit","cents":30},"order":4}
  * {"kind":"order","key":"17","inbox":"start","text":"{\"cents\":900}","order":5}
  * {"kind":"room","key":"hall","collection":"lines","row":17,"value":{"text":"Hi"},"version":0}
- * {"end":true,"lines":12}
+ * {"kind":"mail","key":"7","job":{"state":"waiting","group":"","priority":0,"run":1767225600000,"version":1},"order":6}
+ * {"end":true,"lines":13}
  * ```
  *
  * A deleted actor has the state `null`. Timers and tells have `version` and `tries`, and tells have `at`, unless these
@@ -22,10 +23,11 @@
  * Three fields detect damage by other tools: `unicode` a wrong encoding conversion, `order` sorted lines, and `lines`
  * dropped lines. Version 1 has none of these fields. Version 3 adds the rows of collections, and version 4 those of the
  * inbox, whose `text` is the encoded value. A tell that has come through the inbox has `"via":"inbox"`, so that later
- * inbox rows do not overtake it after an import.
+ * inbox rows do not overtake it after an import. Version 6 adds the rows of the `job` table.
  * @module
  */
 
+import type { StoredJob } from "./jobs.ts";
 import { decodeKey } from "./row_keys.ts";
 import type { CollectionRow } from "./rows.ts";
 import type { CodeVersionRow } from "./store.ts";
@@ -105,6 +107,11 @@ export class ExportWriter {
     );
   }
 
+  /** A row of the `job` table. Write them by `serial`, because an import numbers them in the order of their lines. */
+  job(entityId: string, { key: _key, serial: _serial, ...job }: StoredJob): string {
+    return this.#orderedLine(`${kindAndKeyFields(entityId)},"job":${JSON.stringify(job)}`);
+  }
+
   row(entityId: string, collection: string, { key, version, text }: CollectionRow): string {
     const rowFields = `"collection":${JSON.stringify(collection)},"row":${JSON.stringify(decodeKey(key))}`;
     return this.#line(`${kindAndKeyFields(entityId)},${rowFields},"value":${text},"version":${version}`);
@@ -125,7 +132,7 @@ export class ExportWriter {
   }
 }
 
-/** Formats the `kind` and `key` fields. Avoids `kindOf` and `keyOf` to keep their module out of the SQLite worker. */
+/** Formats the `kind` and `key` fields. */
 function kindAndKeyFields(entityId: string): string {
   const slash = entityId.indexOf("/");
   return `"kind":${JSON.stringify(entityId.slice(0, slash))},"key":${JSON.stringify(entityId.slice(slash + 1))}`;

@@ -6,17 +6,22 @@
 
 import { KEY_LENGTH_MAX, KIND_LENGTH_MAX, ROW_LENGTH_MAX, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import { INBOX_VERBS } from "./inbox.ts";
-import { lineError, type LineFields, NAME_LENGTH_MAX } from "./line_fields.ts";
+import { jobValuesOf } from "./job_sql.ts";
+import { ADMITTED_STATES, type JobState } from "./jobs.ts";
+import { lineError, LineFields, NAME_LENGTH_MAX } from "./line_fields.ts";
 import { isCollectionName } from "./row_keys.ts";
 
 /** The largest `version` or `tries` that every store can hold. */
 const INT_MAX = 2_147_483_647;
 
+const JOB_STATES: readonly JobState[] = ["delayed", "new", "waiting", ...ADMITTED_STATES];
+
 /**
  * A parsed line for the staging table. `part` is `state`, `snapshot`, `answered`, `timer`, `event`, `tell`, `row`,
- * `projection`, `release` or `inbox`. `n` numbers the events, or the tells. A `release` is a code version, and has its
- * kind in place of the entity id. An `answered` part is an idempotency record. The `name` of a row is that of its
- * collection, a slash, and its encoded key; in the inbox, it is the verb.
+ * `projection`, `release`, `inbox` or `job`. `n` numbers the events, or the tells. A `release` is a code version, and
+ * has its kind in place of the entity id. An `answered` part is an idempotency record. The `name` of a row is that of
+ * its collection, a slash, and its encoded key; in the inbox, it is the verb. The `text` of a job is a JSON array of
+ * its `JOB_COLUMNS`.
  */
 export type IncomingRow = readonly [
   line: number,
@@ -74,6 +79,7 @@ function columnsOf(fields: LineFields, counts: RowCounts): RowColumns {
   if (fields.has("state")) return stateColumns(fields, entityId, "state");
   if (fields.has("snapshot")) return stateColumns(fields, entityId, "snapshot");
   if (fields.has("collection")) return collectionColumns(fields, entityId);
+  if (fields.has("job")) return jobColumns(fields, entityId);
   if (fields.has("event")) return eventColumns(fields, entityId, counts);
   if (fields.has("answered")) return idempotencyColumns(fields, entityId);
   return messageColumns(fields, entityId, counts);
@@ -99,6 +105,33 @@ function collectionColumns(fields: LineFields, entityId: string): RowColumns {
   const name = `${collection}/${fields.rowKey("row")}`;
   const version = fields.integer("version", 0, INT_MAX);
   return { part: "row", stream: entityId, name, version, text: fields.anyJson("value", ROW_LENGTH_MAX) };
+}
+
+function jobColumns(fields: LineFields, entityId: string): RowColumns {
+  const job = new LineFields(fields.line, JSON.parse(fields.json("job", NAME_LENGTH_MAX)));
+  const state = JOB_STATES.find((state) => state === job.values["state"]);
+  if (state === undefined) throw job.error("state", `one of ${JOB_STATES.join(", ")}`);
+  const { priority, isRated, isDismissed } = job.values;
+  if (typeof priority !== "number") throw job.error("priority", "a number");
+  // Unlike a key, a group may have any characters.
+  const nameIn = (field: string): string => {
+    if (typeof job.values[field] !== "string") throw job.error(field, "a string");
+    return job.values[field];
+  };
+  const values = jobValuesOf({
+    state,
+    group: nameIn("group"),
+    priority,
+    run: job.integer("run"),
+    version: job.integer("version", 0, INT_MAX),
+    place: job.optionalInteger("place"),
+    since: job.has("since") ? job.integer("since") : undefined,
+    lender: job.has("lender") ? nameIn("lender") : undefined,
+    groupLender: job.has("groupLender") ? nameIn("groupLender") : undefined,
+    isRated: isRated === true || undefined,
+    isDismissed: isDismissed === true || undefined,
+  });
+  return { part: "job", stream: entityId, text: JSON.stringify(values) };
 }
 
 function eventColumns(fields: LineFields, entityId: string, counts: RowCounts): RowColumns {

@@ -34,10 +34,13 @@ export async function readJobs(engine: PostgresEngine, request: JobQuery): Promi
   const { query, kind, states = [], names = [], afterPriority = 0, limit = 0 } = request;
   const values = [query, kind, arrayOf(states), arrayOf(names.map(storedName)), afterPriority, limit];
   const rows = await engine.askInCategory("reads", "read a queue", READ_JOBS, ...values);
-  return rows.map(([state, group, priority, ...rest]) => {
-    bits.setBigUint64(0, BigInt(`0x${priority}`));
-    return jobFrom([state, group, bits.getFloat64(0), ...rest]);
-  });
+  return rows.map(sentJobFrom);
+}
+
+/** Reads the columns `SENT_JOB_FIELDS`. */
+export function sentJobFrom([state, group, priority, ...rest]: readonly unknown[]): StoredJob {
+  bits.setBigUint64(0, BigInt(`0x${priority}`));
+  return jobFrom([state, group, bits.getFloat64(0), ...rest]);
 }
 
 export async function countJobs(

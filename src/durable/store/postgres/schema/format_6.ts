@@ -8,7 +8,7 @@
  */
 
 import { commitFunction } from "./commit_function.ts";
-import { JOB_TABLES, READ_JOBS_FUNCTION } from "./jobs.ts";
+import { IMPORT_JOBS_FUNCTION, JOB_TABLES, READ_JOBS_FUNCTION } from "./jobs.ts";
 
 /**
  * Precedes the verb in a call of `cinema.post`. Users grant that function by its name, so it can neither be renamed nor
@@ -74,6 +74,7 @@ end $inbox$;`;
 /** The commit function gets further arguments, so it is created anew. */
 const QUEUES = `${JOB_TABLES}
 ${READ_JOBS_FUNCTION}
+${IMPORT_JOBS_FUNCTION}
 drop function cinema.commit_6;
 ${commitFunction(6)}
 -- Whoever could write to the store can use what is new.
@@ -85,7 +86,7 @@ begin
     from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
   loop
     execute 'grant select, insert, update, delete on cinema.job, cinema.dispatcher to ' || writer;
-    execute 'grant execute on function cinema.commit_6, cinema.read_jobs to ' || writer;
+    execute 'grant execute on function cinema.commit_6, cinema.read_jobs, cinema.take_in_6 to ' || writer;
   end loop;
 end $grants$;`;
 

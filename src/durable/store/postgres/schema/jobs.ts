@@ -4,6 +4,7 @@
  */
 
 import { JOB_COLUMNS, JOB_FIELDS } from "../../job_sql.ts";
+import { IMPORT_LINE_INVALID } from "./import_function.ts";
 import { FIXED_PLANS } from "./sql.ts";
 
 /** The first field of a line in a commit's list `jobs`, if the line is not a job's new row. */
@@ -61,6 +62,26 @@ export function putJobsSql(lines: string, staleGrantCode: string): string {
       end if;`;
 }
 
+/** The import function of format 6. It inserts the jobs; `take_in` then rejects duplicates and existing actors. */
+export const IMPORT_JOBS_FUNCTION = `create function cinema.take_in_6(this_import text) returns void language plpgsql
+as $take_in$
+declare
+  wrong record;
+begin
+  -- Who gives the import up waits here, and finds no line where this has succeeded.
+  perform from cinema.incoming where import = this_import order by line limit 1 for update;
+  select min(line) as line, stream into wrong from cinema.incoming where import = this_import and part in ('job', 'state')
+    group by stream having bool_or(part = 'job') and not bool_or(part = 'state' and text <> '') order by 1 limit 1;
+  if found then
+    raise exception 'Line %: % has rows, but no state', wrong.line, wrong.stream using errcode = '${IMPORT_LINE_INVALID}';
+  end if;
+  insert into cinema.job(stream, kind, ${JOB_COLUMNS.join(", ")})
+    select stream, split_part(stream, '/', 1), ${TYPES.map((type, at) => `(f->>${at})::${type}`).join(", ")}
+    from (select stream, text::jsonb as f from cinema.incoming where import = this_import and part = 'job'
+      order by line offset 0) as lines on conflict do nothing;
+  perform cinema.take_in_5(this_import);
+end $take_in$;` as string;
+
 function borrowersSql(column: string): string {
   return `return query select found.* from unnest(names) as n(wanted), lateral (select * from cinema.job
       where ${column} = n.wanted and kind = of_kind and state = 'waiting' and ${column} <> ''
@@ -98,7 +119,9 @@ begin
   end case;
 end $jobs$;` as string;
 
-/** Calls that function. A priority is sent as its bits, because a setting of the session may round its digits. */
-export const READ_JOBS = `select ${
-  JOB_FIELDS.replace("priority", "encode(float8send(priority), 'hex')")
-} from cinema.read_jobs($1, $2, $3::text::text[], $4::text::text[], $5::text::float8, $6::text::int)` as string;
+/** The `JOB_FIELDS`. A priority is sent as its bits, because a setting of the session may round its digits. */
+export const SENT_JOB_FIELDS: string = JOB_FIELDS.replace("priority", "encode(float8send(priority), 'hex')");
+
+/** Calls `read_jobs`. */
+export const READ_JOBS = `select ${SENT_JOB_FIELDS}
+  from cinema.read_jobs($1, $2, $3::text::text[], $4::text::text[], $5::text::float8, $6::text::int)` as string;

@@ -8,7 +8,17 @@ import { FORMAT_VERSION, FORMATS, migrationFrom } from "../../../../../src/durab
 import { ManualClock } from "../../../../../src/testing/mod.ts";
 import { inFolder } from "../../../../support/folder.ts";
 import { needs } from "../../../../support/permissions.ts";
-import { Account, Accounts, assertFormat3, Balance, Diaries, Diary, trip, Trips } from "../../fixtures/actors.ts";
+import {
+  Account,
+  Accounts,
+  assertFormat3,
+  assertFormat6,
+  Balance,
+  Diaries,
+  Diary,
+  trip,
+  Trips,
+} from "../../fixtures/actors.ts";
 
 const isGranted = needs("read");
 
@@ -83,6 +93,7 @@ for (const { name } of fixtures) {
       await assertRejects(() => entities.at(Trips, "Rome").result(), Rejection, "Not wanted");
       assertEquals(effects, ["pay seat to Oslo", "cancel seat to Rome"]);
       if (parseInt(name.slice("format_".length)) >= 3) await assertFormat3(entities, () => clock.advance(100));
+      if (parseInt(name.slice("format_".length)) >= 6) await assertFormat6(entities);
     }));
 }
 

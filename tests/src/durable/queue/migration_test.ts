@@ -1,0 +1,93 @@
+// The jobs of earlier formats move into the `job` table, and exports keep that table.
+
+import { assertEquals } from "@std/assert";
+import { ActorSystem, setLogger } from "../../../../mod.ts";
+import { SqliteStore } from "../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { inFolder } from "../../../support/folder.ts";
+import { needs } from "../../../support/permissions.ts";
+import { assertOldJobsContinue, hostOldJobs, readOldJobs } from "../workflow/fixtures/old_jobs.ts";
+import { assertBadJobsAreRefused, assertJobsImport, exportOfJobs } from "./exported_jobs.ts";
+
+needs("read", "write");
+
+function withImport<T>(text: string, use: (store: SqliteStore) => Promise<T>): Promise<T> {
+  return inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    if (text !== "") await store.import(new Response(text).body!);
+    return await use(store);
+  });
+}
+
+function exportOf(store: SqliteStore): Promise<string> {
+  return new Response(store.export()).text();
+}
+
+/** Edits the lines of an export. */
+function edited(text: string, edit: (lines: string[]) => string[]): string {
+  return edit(text.replace(/,"lines":\d+/, "").split("\n")).join("\n");
+}
+
+function assertContinues(text: string): Promise<void> {
+  return withImport(text, (store) => assertOldJobsContinue(store, new ManualClock(1_000)));
+}
+
+Deno.test("the jobs of an old queue keep their groups, priorities, order, pauses and callers", async () => {
+  await assertContinues(await readOldJobs());
+});
+
+Deno.test("a job is migrated even if the old queue never gets its request", async () => {
+  await assertContinues(edited(await readOldJobs(), (lines) => lines.filter((line) => !line.includes('"join"'))));
+});
+
+Deno.test("a waiting job that was replaced does not replace its successor, if it learns of that late", async () => {
+  const isLate = (line: string) => line.includes('"key":"2","tell":{"type":"dismiss"');
+  await assertContinues(edited(await readOldJobs(), (lines) => lines.filter((line) => !isLate(line))));
+});
+
+Deno.test("a migration continues from whatever it has stored", async () => {
+  const snapshots = new Set<string>();
+  await withImport(await readOldJobs(), async (store) => {
+    await using system = new ActorSystem({ clock: new ManualClock(1_000) });
+    await using _entities = await hostOldJobs(system, store);
+    for (let text = ""; text === "" || /"key":"(mail|link|draft)","state".*"holding"/.test(text);) {
+      snapshots.add(text = await exportOf(store));
+    }
+  });
+  for (const text of snapshots) await assertContinues(text);
+});
+
+/** Adds copies of the waiting mail "z" to the fixture, which all started in the same millisecond. */
+function withCopies(text: string, keys: readonly string[]): string {
+  return edited(text.replaceAll(/,"order":\d+/g, ""), (lines) => {
+    const own = lines.filter((line) => /"key":"z"|"row":\["waiting",0,\d+\],"value":"z"/.test(line));
+    const copies = keys.flatMap((key, n) =>
+      own.map((line) => line.replaceAll('"z"', `"${key}"`).replace(/"waiting",0,\d+/, `"waiting",0,${100 + n}`))
+    );
+    return lines.toSpliced(1, 0, ...copies);
+  });
+}
+
+Deno.test("a long migration logs its progress, continues after a restart, and keeps the order", async () => {
+  const keys = Array.from({ length: 1_010 }, (_, n) => `copy ${2_000 - n}`);
+  const logged: string[] = [];
+  await withImport(withCopies(await readOldJobs(), keys), async (store) => {
+    for (const pattern of [/"waiting":500/, /"key":"mail","state":(?!.*"holding")/]) {
+      const clock = new ManualClock(1_000);
+      await using system = new ActorSystem({ clock });
+      await using _entities = await hostOldJobs(system, store);
+      setLogger(({ code, message }) => code === "queue-migration" && logged.push(message));
+      while (!pattern.test(await exportOf(store)) && !logged.at(-1)?.includes("all")) await Promise.resolve();
+    }
+    const jobs = (await exportOf(store)).split("\n").filter((line) => /"key":"copy \d+","job"/.test(line));
+    const inOrder = jobs.map((line) => JSON.parse(line)).sort((a, b) => a.job.place - b.job.place);
+    assertEquals(inOrder.map(({ key }) => key), keys);
+  }).finally(() => setLogger(undefined));
+  assertEquals(logged.at(-1), 'The queue of "mail" has migrated all 1017 jobs to format 6');
+});
+
+Deno.test("an export keeps the groups, the priorities and the order of jobs", async () => {
+  const text = await withImport("", exportOfJobs);
+  await withImport("", (store) => assertJobsImport(store, text));
+  await withImport("", (store) => assertBadJobsAreRefused(store, text));
+});
