@@ -1,11 +1,12 @@
 // The jobs of earlier formats move into the `job` table, and exports keep that table.
 
-import { assertEquals } from "@std/assert";
-import { ActorSystem, setLogger } from "../../../../mod.ts";
+import { assertEquals, assertMatch } from "@std/assert";
+import { ActorSystem } from "../../../../mod.ts";
 import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
 import { assertOldJobsContinue, hostOldJobs, readOldJobs } from "../workflow/fixtures/old_jobs.ts";
 import { assertBadJobsAreRefused, assertJobsImport, exportOfJobs } from "./exported_jobs.ts";
 
@@ -70,19 +71,19 @@ function withCopies(text: string, keys: readonly string[]): string {
 
 Deno.test("a long migration logs its progress, continues after a restart, and keeps the order", async () => {
   const keys = Array.from({ length: 1_010 }, (_, n) => `copy ${2_000 - n}`);
-  const logged: string[] = [];
+  using log = recordLog();
   await withImport(withCopies(await readOldJobs(), keys), async (store) => {
-    for (const pattern of [/"waiting":500/, /"key":"mail","state":(?!.*"holding")/]) {
-      const clock = new ManualClock(1_000);
-      await using system = new ActorSystem({ clock });
+    for (const pattern of [/"key":"copy \d+","job"/, /"key":"mail","state":(?!.*"holding")/]) {
+      await using system = new ActorSystem({ clock: new ManualClock(1_000) });
       await using _entities = await hostOldJobs(system, store);
-      setLogger(({ code, message }) => code === "queue-migration" && logged.push(message));
-      while (!pattern.test(await exportOf(store)) && !logged.at(-1)?.includes("all")) await Promise.resolve();
+      while (!pattern.test(await exportOf(store))) await Promise.resolve();
     }
     const jobs = (await exportOf(store)).split("\n").filter((line) => /"key":"copy \d+","job"/.test(line));
     const inOrder = jobs.map((line) => JSON.parse(line)).sort((a, b) => a.job.place - b.job.place);
     assertEquals(inOrder.map(({ key }) => key), keys);
-  }).finally(() => setLogger(undefined));
+  });
+  const logged = log.records.filter(({ code }) => code === "queue-migration").map(({ message }) => message);
+  assertMatch(logged[0]!, /has migrated \d+ of 1017 jobs/);
   assertEquals(logged.at(-1), 'The queue of "mail" has migrated all 1017 jobs to format 6');
 });
 
