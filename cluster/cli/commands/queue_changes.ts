@@ -18,9 +18,9 @@ export const PAUSE_QUEUE: Command = {
   name: "pause-queue",
   operands: ["<kind>"],
   summary: "Let no further workflows of a kind begin",
-  details: "Running workflows continue, and new ones wait. Under a concurrency, retries, undos and the steps after a " +
-    `wait are paused too. The timeouts of workflows that have begun keep running. The pause outlasts ` +
-    `restarts. It is safe to repeat. ${NEEDS}`,
+  details: "Running workflows continue, and new ones wait. Retries, undos and the steps after a wait are paused too. " +
+    "The timeouts of workflows that have begun keep running. The pause outlasts restarts. It is safe to repeat. " +
+    NEEDS,
   options: { ...GROUP, for: { value: "duration", help: "End the pause after this time, such as 30m or 1h" } },
   examples: ["order --service http://localhost:8000/observer/", "mail --group acme --for 1h"],
   async run(args, context) {
@@ -58,7 +58,11 @@ export const LIMIT_QUEUE: Command = {
     "group-rate": { value: "n/duration", help: "Like --rate, for each group" },
     "group": { value: "name", help: "Set the --group-* limits for this group alone" },
   },
-  examples: ["mail --concurrency 2 --rate 100/1m", "mail --group acme --group-limit 20", "mail --concurrency hosted"],
+  examples: [
+    "mail --concurrency 2 --rate 100/1m",
+    "mail --group acme --group-concurrency 20",
+    "mail --concurrency hosted",
+  ],
   async run(args, context) {
     if (args.has("group")) {
       args.refuse(

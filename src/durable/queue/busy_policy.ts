@@ -60,8 +60,13 @@ export class BusyPolicy {
   }
 
   async #retry(work: () => Promise<void>, ended: () => void): Promise<void> {
-    for (let failures = 1; !this.#term.isOver && await work().then(() => false, () => true); failures++) {
-      await this.#term.backOff(failures);
+    for (let failures = 1; !this.#term.isOver; failures++) {
+      try {
+        await work();
+        break;
+      } catch (error) {
+        await this.#term.failed(error, failures);
+      }
     }
     ended();
     this.#proceed();
@@ -83,14 +88,17 @@ export class BusyPolicy {
     if (newJobs.length === 0) return;
     const members = busy === "wait" || capacity >= ALL_JOBS ? [] : await this.#membersOf(group, capacity);
     const dismissed = new Map<StoredJob, Dismissal>();
-    const inOrder = newJobs.toSorted(bySerial);
+    const inOrder = newJobs.toSorted(byArrival);
     for (const job of inOrder) {
       const isFull = busy !== "wait" && members.length >= capacity;
       if (isFull && busy === "replace") {
-        dismissed.set(members.shift()!, { reason: `The workflow was replaced by "${job.key}"` });
+        // The old queue may have replaced a migrated job already, which must not replace its successor in turn.
+        const isOvertaken = migratedPlaceOf(job) < 0 && job.run < members[0]!.run;
+        const [loser, winner] = isOvertaken ? [job, members[0]!] : [members.shift()!, job];
+        dismissed.set(loser, { reason: `The workflow was replaced by "${winner.key}"` });
       }
       if (isFull && busy === "skip") dismissed.set(job, SKIPPED);
-      else members.push(job);
+      else if (!dismissed.has(job)) members.push(job);
     }
     // Dismiss first. If the term then ends, the next one finds room for the jobs that were to stay.
     await Promise.all([...dismissed].map(([job, dismissal]) => this.#send(job, dismissal)));
@@ -105,7 +113,7 @@ export class BusyPolicy {
     const limit = Math.min(capacity + QUEUE_PAGE, ALL_JOBS);
     const jobs = await store.jobsOfGroups(kind, ["waiting", ...ADMITTED_STATES], [group], limit);
     return jobs.filter(({ isDismissed, groupLender }) => !isDismissed && groupLender === undefined)
-      .sort((a, b) => Number(a.state === "waiting") - Number(b.state === "waiting") || bySerial(a, b));
+      .sort((a, b) => Number(a.state === "waiting") - Number(b.state === "waiting") || byArrival(a, b));
   }
 
   #send({ key, run, version }: StoredJob, dismissal: Dismissal): Promise<unknown> {
@@ -113,6 +121,10 @@ export class BusyPolicy {
   }
 }
 
-function bySerial(a: StoredJob, b: StoredJob): number {
-  return a.serial - b.serial;
+function byArrival(a: StoredJob, b: StoredJob): number {
+  return migratedPlaceOf(a) - migratedPlaceOf(b) || a.serial - b.serial;
+}
+
+function migratedPlaceOf({ place = 0 }: StoredJob): number {
+  return Math.min(place, 0);
 }

@@ -21,7 +21,9 @@ import { isJob, JobBoard } from "./job_board.ts";
 import { FIRST_HEAD, type Lane } from "./lane.ts";
 import { GRANTS_IN_FLIGHT_MAX, LIMITS_ADOPTED_EVERY_MS, QUEUE_AUDIT, QUEUE_PAGE } from "./limits.ts";
 import type { Booking, DecisionReply, GroupSettings, JobChange, JobReport, QueueSettings } from "./messages.ts";
+import { migrateQueue } from "./migration.ts";
 import { isSameJson, UNLIMITED } from "./overrides.ts";
+import { Preloader } from "./preloader.ts";
 import type { Holder } from "./slots.ts";
 import { askOwnQueue, DispatcherTerm } from "./term.ts";
 
@@ -38,10 +40,13 @@ export class Dispatcher implements BoardSource {
   readonly kind: string;
   readonly store: BoardSource["store"];
   readonly now: () => number;
+  /** Resolves once the queue has no jobs of an earlier format, or the dispatcher is closed. */
+  readonly migrated: PromiseWithResolvers<void> = Promise.withResolvers();
   readonly #shard: Shard;
   readonly #term: DispatcherTerm;
   readonly #board: JobBoard = new JobBoard();
   readonly #busy: BusyPolicy;
+  readonly #preloader: Preloader;
   /** Undefined until the term is stored, and while the kind has never had a queue. */
   #settings: QueueSettings | undefined;
   #hasTerm = false;
@@ -71,8 +76,14 @@ export class Dispatcher implements BoardSource {
     this.now = shard.now;
     this.#shard = shard;
     this.#term = new DispatcherTerm(shard, kind, onFenced);
+    this.#preloader = new Preloader(this.#board, this.#term);
     this.#busy = new BusyPolicy(this.#term, (group) => this.#busyRuleOf(group));
     this.#wake();
+  }
+
+  /** How many jobs count toward `concurrency`. */
+  get working(): number {
+    return this.#board.slots.working;
   }
 
   /** Takes the changes that a process has committed. */
@@ -127,6 +138,7 @@ export class Dispatcher implements BoardSource {
 
   close(): void {
     this.#term.end();
+    this.migrated.resolve();
     this.#auditTimer?.cancel();
     this.#rateTimer?.cancel();
   }
@@ -149,9 +161,8 @@ export class Dispatcher implements BoardSource {
         // Use what was read before further reports outdate it, or a stream of urgent jobs could keep all from starting.
         const booking = this.#grantJobs();
         if (booking.length > 0) await this.#book(booking);
-      } catch {
-        // The shard reports a store that fails.
-        await this.#term.backOff(++failures);
+      } catch (error) {
+        await this.#term.failed(error, ++failures);
       }
     }
     this.#isLooping = false;
@@ -159,6 +170,9 @@ export class Dispatcher implements BoardSource {
 
   async #beginTerm(): Promise<void> {
     const settings = await askOwnQueue(this.#shard, this.kind, { type: "beginTerm", id: this.#term.id });
+    // The reports are dropped, because nothing has been read yet that they could outdate.
+    if (settings?.unmigrated !== undefined) await migrateQueue(this.#term, () => this.#jobInbox.length = 0);
+    this.migrated.resolve();
     this.#hasTerm = true;
     // The inbox ends with the latest settings, if they have changed since the dispatcher was created.
     if (settings !== undefined) this.#applySettings(settings);
@@ -266,6 +280,7 @@ export class Dispatcher implements BoardSource {
     const overridden = this.#settings!.overrides?.concurrency;
     const concurrency = overridden === UNLIMITED ? undefined : overridden;
     this.#grantsInFlight++;
+    this.#preloader.granted(holder.group);
     const reply = await this.#term.decide(key, { type: "grant", run, version, at, concurrency });
     if (reply === undefined) return;
     this.#jobInbox.push(() => this.#settle(holder, reply));
