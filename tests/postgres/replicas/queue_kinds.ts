@@ -16,6 +16,7 @@ export type Jobs = Workflow<string, Span[]>;
 
 /** The limits of each queue, by the name of its kind. */
 export const QUEUES: Readonly<Record<string, QueueOptions<string>>> = {
+  plain: { concurrency: 2 },
   working: { concurrency: 3, groupConcurrency: 2 },
   admitted: { limit: 4, groupLimit: 2 },
   mutex: { groupLimit: 1 },

@@ -1,7 +1,16 @@
 // Each place where code can kill its process, with one process and with several. In virtual time.
 
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { CrashingService, HOUR_MS, Imports, Orders, Previews, serviceWith, Uploaders } from "./crashing_service.ts";
+import {
+  CrashingService,
+  HOUR_MS,
+  Imports,
+  Orders,
+  Previews,
+  Scans,
+  serviceWith,
+  Uploaders,
+} from "./crashing_service.ts";
 
 const ORDERS = ["1", "2", "3", "4", "5"];
 const PLACES = [
@@ -40,6 +49,23 @@ for (const place of PLACES) {
       }
     });
   }
+}
+
+for (const [setup, replicas] of [["one process", undefined], ["three replicas", 3]] as const) {
+  Deno.test(`a queue continues behind a job whose code is deadly before its first step (${setup})`, async () => {
+    using sim = new CrashingService({ replicas });
+    await sim.restart();
+    await sim.advance(7_000);
+    await sim.run(sim.entities.pauseQueue(Scans));
+    for (const key of ["bad", ...ORDERS]) await sim.run(sim.entities.at(Scans, key).start());
+    sim.entities.resumeQueue(Scans).catch(() => "The process may die before it replies");
+    await sim.die(9);
+    await sim.restart();
+    await sim.advance(30_000);
+    const statuses = await sim.run(Promise.all(ORDERS.map((key) => sim.entities.at(Scans, key).status())));
+    assertEquals(statuses.map(({ kind }) => kind), ORDERS.map(() => "done"));
+    assert(sim.takeLog().some((line) => line.includes("/scan/bad ")));
+  });
 }
 
 Deno.test("a deadly tell whose sender survives is postponed, and the sender can list and drop it", async () => {

@@ -36,6 +36,8 @@ export const Previews: Entity<PreviewMessage> = entity<PreviewMessage>("preview"
 export const Uploaders: Entity<PreviewMessage> = entity<PreviewMessage>("uploader");
 export const Imports: Workflow<Place, string> = workflow<Place, string>("import");
 export const Orders: Workflow<void, string> = workflow<void, string>("order");
+/** The jobs of a queue, whose code renders the file of their key before any step. */
+export const Scans: Workflow<void, string> = workflow<void, string>("scan");
 /** A payment times out after a minute, and its step fails until the service is fixed. */
 export const Payments: Workflow<void, void> = workflow<void, void>("payment");
 const Printers = entity<Render>("printer");
@@ -198,6 +200,7 @@ export class CrashingService extends Simulation implements Disposable {
       if (place !== "step") parse(key);
       return key;
     });
+    entities.host(Scans, (_, { key }) => Promise.resolve(parse(key)).then(() => key), { queue: { concurrency: 2 } });
     entities.host(Orders, async (_, { key, step }) => {
       await step("pack", () => work(5_000));
       await step("ship", () => void (isDead || this.shipped.add(key)));

@@ -35,3 +35,18 @@ heavyTest("each of very many groups gets its turn, and blocked groups then cost 
     assertLess(reads, 20);
   }, { ...newWorld(), store, options: { queue: { concurrency: 50, group: String, groupLimit: 1 } } });
 });
+
+heavyTest("among very many groups, urgent jobs go first, and each group gets a turn in each round", async () => {
+  const began: string[] = [];
+  const code: Code = (_, { key, step }) => step("work", () => void began.push(key));
+  const queue = { concurrency: 1, group: String, priority: (group: unknown) => group === "urgent" ? -1 : 0 };
+  await live(code, async (_, clock, entities) => {
+    await entities.pauseQueue(Jobs);
+    for (const round of "ab") await Promise.all(GROUPS.map((group) => at(entities, round + group).start(group)));
+    await at(entities, "urgent").start("urgent");
+    await entities.resumeQueue(Jobs);
+    await clock.advance(1_000);
+    assertEquals([began[0], began.length], ["urgent", 2 * GROUPS.length + 1]);
+    assertEquals(began.findIndex((key) => key.startsWith("b")), GROUPS.length + 1);
+  }, { ...newWorld(), store: new MemoryStore({ forgets: false }), options: { queue } });
+});
