@@ -179,3 +179,26 @@ Deno.test("count.json lists the most frequent errors of a search, and errorId se
   const { body } = await post({ action: "delete", kind: "mail", filter: { errorId: second.errorId }, count: 2 });
   assert(body.changed === 2 && (await read("count.json?kind=mail")).count === 9);
 });
+
+Deno.test("a bulk repair checks the filter of jobs that wait in a queue, and the others keep their turn", async () => {
+  const Mails = workflow("mail", (_: void, { step }) => step("send", () => {}));
+  const { sim, hooks, post, settle, entities } = await service((worker) => {
+    worker.host(Mails, { queue: { concurrency: 1 } });
+  });
+  await settle(entities.pauseQueue(Mails));
+  for (const action of ["cancel", "terminate"]) {
+    const [kept, ended] = [entities.at(Mails, `${action} kept`), entities.at(Mails, `${action} ended`)];
+    await settle(Promise.all([kept.start(), ended.start()]));
+    await sim.advance(600_000);
+    hooks.afterList = () => kept.pause();
+    const { body } = await post({ action, kind: "mail", filter: { status: "running", isPaused: false }, count: 2 });
+    assertEquals([body.changed, body.unchanged, body.failed], [1, 1, 0], action);
+  }
+  await settle(entities.resumeQueue(Mails));
+  for (const action of ["cancel", "terminate"]) {
+    await settle(entities.at(Mails, `${action} kept`).resume());
+    await sim.run(entities.at(Mails, `${action} kept`).result());
+  }
+  const { running, waiting } = await sim.run(entities.queue(Mails));
+  assertEquals([running, waiting], [0, 0]);
+});
