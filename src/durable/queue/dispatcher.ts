@@ -280,7 +280,7 @@ export class Dispatcher implements BoardSource {
     const overridden = this.#settings!.overrides?.concurrency;
     const concurrency = overridden === UNLIMITED ? undefined : overridden;
     this.#grantsInFlight++;
-    this.#preloader.granted(holder.group);
+    this.#preloader.granted(holder);
     const reply = await this.#term.decide(key, { type: "grant", run, version, at, concurrency });
     if (reply === undefined) return;
     this.#jobInbox.push(() => this.#settle(holder, reply));
