@@ -247,23 +247,29 @@ Deno.test("a queue is listed once its oldest job has waited for long, unless tha
   assertEquals(await slow(), [["export", 2]]);
 });
 
-/** The calls of the store in two minutes of an open overview, which reads these routes every two seconds. */
+/**
+ * The calls of the store in two minutes of an open overview, which reads these routes every two seconds. The counts of
+ * the queue's jobs are checked separately.
+ */
 async function idleCost(undone: number): Promise<number> {
   const memory = new MemoryStore();
   const run = { status: "undone", version: "0", endedAt: 1, text: '"No such address"', added: 0, tags: "[]" } as const;
   const rows = Array.from({ length: undone }, (_, n) => turn(`mail/${n}`, { run: { ...run, startedAt: n } }));
   await (await Writer.of(engineOf(memory))).write(...rows);
-  let calls = 0;
-  const { sim, start } = setUp(interceptedStore(memory, { call: (call) => (calls++, call()) }));
+  let calls: string[] = [];
+  const { sim, start } = setUp(interceptedStore(memory, { call: (call, method) => (calls.push(method), call()) }));
   const { read } = await start("a");
   await read("queues.json?kind=mail");
   await sim.advance(5_000);
-  calls = 0;
+  calls = [];
   for (let n = 0; n < 60; n++) {
     for (const route of ["troubles.json", "kinds.json", "queues.json?kind=mail"]) await read(route);
     await sim.advance(2_000);
   }
-  return calls;
+  const counts = calls.filter((method) => method === "countJobs").length;
+  // Each refresh counts the jobs once, and the survey does so once a minute.
+  assert(counts <= 60 + 2, `${counts} counts of jobs`);
+  return calls.length - counts;
 }
 
 Deno.test("an idle overview costs the store little, however many workflows are undone", async () => {
