@@ -7,7 +7,7 @@ import { type Clock, type ClockTimer, queueRealMicrotask, textOf, writeLog } fro
 import type { MemberRecord } from "../membership/member.ts";
 import type { Relayed, ThreadData, ToMain, ToThread } from "./control.ts";
 import { ThreadError, type ThreadErrorCode } from "./errors.ts";
-import { BLOCKED_AFTER_MS, PING_MS } from "./limits.ts";
+import { BLOCKED_AFTER_MS, PING_MS, SHUTDOWN_TIMEOUT_MS } from "./limits.ts";
 import { startWorker, type WorkerHandle } from "./worker.ts";
 
 /** The bounds of a thread; see `ThreadsOptions`. */
@@ -26,6 +26,8 @@ export interface ThreadListener {
   /** `startTimeout` has passed. The listener must fail this thread, or the one that it is waiting for. */
   startTimedOut(): void;
   blocked(blockedMs: number): void;
+  /** Waits until the main thread's tells have arrived. Those that a full mailbox holds back get `fullMs`. */
+  flush(fullMs: number): Promise<void>;
   /** The thread's heap does not have the limit `heapMbMax`. */
   heapOverridden(why: string): void;
   /** `error` is undefined after a requested shutdown. */
@@ -123,7 +125,14 @@ export class Thread {
     if (this.#state !== "running") return this.#end(undefined);
     this.#state = "stopping";
     this.#after(timeout, () => this.fail("timeout", `did not shut down within ${timeout} ms`));
-    this.post({ kind: "stop", timeout, drain });
+    if (!drain) return this.post({ kind: "stop", timeout, drain });
+    // Control messages overtake tells, and a thread whose tells are still on their way would seem to have no work.
+    const { clock } = this.#limits;
+    const endsAt = clock.now() + timeout;
+    const fullMs = (timeout === Infinity ? SHUTDOWN_TIMEOUT_MS : timeout) / 2;
+    this.#listener.flush(fullMs).then(() => {
+      this.post({ kind: "stop", timeout: Math.max(0, endsAt - clock.now()), drain });
+    });
   }
 
   /** Terminates the thread and reports a `ThreadError`. */

@@ -39,9 +39,23 @@ class Saver extends MethodActor {
     await ctx.sleep(5);
     this.#database.insert();
   }
+
+  insert(): void {
+    this.#database.insert();
+  }
+
+  /** Inserts a row, and then blocks the thread. */
+  compute({ ms }: { ms: number }): void {
+    this.#database.insert();
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+  }
+
+  hang(_: object, ctx: ContextOf<Saver>): Promise<void> {
+    return ctx.sleep(3_600_000);
+  }
 }
 
-export const Saving: Protocol<MessagesOf<Saver>> = protocol(Saver, ["ping", "save"]);
+export const Saving: Protocol<MessagesOf<Saver>> = protocol(Saver, ["ping", "save", "insert", "compute", "hang"]);
 
 export const Savers: ThreadModule<Int32Array> = threadModule<Int32Array>(import.meta.url, (thread) => {
   const database = thread.use(new Database(thread.data));
