@@ -5,9 +5,11 @@ import { ActorSystem } from "../../../../mod.ts";
 import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { inFolder } from "../../../support/folder.ts";
+import { heavyTest } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
-import { assertOldJobsContinue, hostOldJobs, readOldJobs } from "../workflow/fixtures/old_jobs.ts";
+import { exportDuringMigration } from "../workflow/fixtures/migrating_jobs.ts";
+import { assertOldJobsContinue, hostOldJobs, Mails, readOldJobs } from "../workflow/fixtures/old_jobs.ts";
 import { assertBadJobsAreRefused, assertJobsImport, exportOfJobs } from "./exported_jobs.ts";
 
 needs("read", "write");
@@ -46,16 +48,27 @@ Deno.test("a waiting job that was replaced does not replace its successor, if it
   await assertContinues(edited(await readOldJobs(), (lines) => lines.filter((line) => !isLate(line))));
 });
 
-Deno.test("a migration continues from whatever it has stored", async () => {
-  const snapshots = new Set<string>();
-  await withImport(await readOldJobs(), async (store) => {
+Deno.test("a journal that cannot be read keeps no other job waiting, and gets its request later", async () => {
+  const damage = (line: string) => line.replace('"key":"paused","event":"queued"', '"key":"paused","event":"unknown"');
+  await withImport(edited(await readOldJobs(), (lines) => lines.map(damage)), async (store) => {
     await using system = new ActorSystem({ clock: new ManualClock(1_000) });
-    await using _entities = await hostOldJobs(system, store);
-    for (let text = ""; text === "" || /"key":"(mail|link|draft)","state".*"holding"/.test(text);) {
-      snapshots.add(text = await exportOf(store));
-    }
+    await using entities = await hostOldJobs(system, store);
+    await entities.resumeQueue(Mails);
+    await entities.at(Mails, "w").result();
+    assertMatch(await exportOf(store), /"key":"paused","tell":{"type":"adopt"/);
   });
-  for (const text of snapshots) await assertContinues(text);
+});
+
+Deno.test("the migration in a stored fixture continues", async () => {
+  await assertContinues(await Deno.readTextFile(new URL("../workflow/fixtures/migrating_jobs.jsonl", import.meta.url)));
+});
+
+heavyTest("a migration continues from whatever it has stored", async () => {
+  for (const count of [0, 1, 2, 5, 7]) {
+    const text = await exportDuringMigration(count);
+    assertMatch(text, /"key":"mail","state".*"holding"/);
+    await assertContinues(text);
+  }
 });
 
 /** Adds copies of the waiting mail "z" to the fixture, which all started in the same millisecond. */
@@ -69,7 +82,7 @@ function withCopies(text: string, keys: readonly string[]): string {
   });
 }
 
-Deno.test("a long migration logs its progress, continues after a restart, and keeps the order", async () => {
+heavyTest("a long migration logs its progress, continues after a restart, and keeps the order", async () => {
   const keys = Array.from({ length: 1_010 }, (_, n) => `copy ${2_000 - n}`);
   using log = recordLog();
   await withImport(withCopies(await readOldJobs(), keys), async (store) => {
