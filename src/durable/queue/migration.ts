@@ -30,9 +30,7 @@ interface Page {
 export async function migrateQueue(term: DispatcherTerm, onPage: () => void): Promise<void> {
   const { shard, kind } = term;
   let { cursor, total } = await askOwnQueue(shard, kind, { type: "beginMigration" });
-  const log = (text: string): void => {
-    if (total >= MIGRATION.loggedJobsMin) warn("queue-migration", kind, `The queue of "${kind}" ${text}`);
-  };
+  const log = (text: string): void => warn("queue-migration", kind, `The queue of "${kind}" ${text}`);
   let loggedAt = -Infinity;
   for (let isLast = false; !isLast;) {
     if (term.isOver) return;
@@ -41,12 +39,17 @@ export async function migrateQueue(term: DispatcherTerm, onPage: () => void): Pr
     [cursor, isLast] = [page.next, page.isLast ?? false];
     await askOwnQueue(shard, kind, { type: "noteMigrated", cursor, held });
     onPage();
-    if (shard.now() < loggedAt + MIGRATION.loggedEveryMs) continue;
+    // The search can take long even if `total` is small, because that lacks the delayed jobs and the ended workflows.
+    const isSearching = cursor.afterKey !== undefined && !isLast;
+    if (!(isSearching || total >= MIGRATION.loggedJobsMin) || shard.now() < loggedAt + MIGRATION.loggedEveryMs) {
+      continue;
+    }
     loggedAt = shard.now();
-    log(`has migrated ${cursor.moved} of ${total} jobs to format 6, and begins none until it has finished`);
+    const search = isSearching ? ", is searching its workflows for delayed jobs" : "";
+    log(`has migrated ${cursor.moved} of ${total} jobs to format 6${search}, and begins none until it has finished`);
   }
   await askOwnQueue(shard, kind, { type: "endMigration" });
-  log(`has migrated all ${total} jobs to format 6`);
+  if (loggedAt > -Infinity) log(`has migrated all ${total} jobs to format 6`);
 }
 
 async function pageOfIndex({ shard, kind }: DispatcherTerm, cursor: MigrationCursor): Promise<Page> {

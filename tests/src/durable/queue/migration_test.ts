@@ -100,6 +100,23 @@ heavyTest("a long migration logs its progress, continues after a restart, and ke
   assertEquals(logged.at(-1), 'The queue of "mail" has migrated all 1017 jobs to format 6');
 });
 
+Deno.test("a migration logs its search for many delayed jobs, although few jobs wait", async () => {
+  const text = edited((await readOldJobs()).replaceAll(/,"order":\d+/g, ""), (lines) => {
+    const own = lines.filter((line) => line.includes('"key":"delayed"'));
+    const copies = Array.from({ length: 1_010 }, (_, n) => own.map((line) => line.replace('"delayed"', `"copy ${n}"`)));
+    return lines.toSpliced(1, 0, ...copies.flat());
+  });
+  using log = recordLog();
+  await withImport(text, async (store) => {
+    await using system = new ActorSystem({ clock: new ManualClock(1_000) });
+    await using _entities = await hostOldJobs(system, store);
+    while (/"key":"mail","state".*"holding"/.test(await exportOf(store))) await Promise.resolve();
+    assertEquals((await exportOf(store)).match(/"key":"copy \d+","job"/g)!.length, 1_010);
+  });
+  const logged = log.records.filter(({ code }) => code === "queue-migration").map(({ message }) => message);
+  assertMatch(logged[0]!, /"mail" .* is searching its workflows for delayed jobs/);
+});
+
 Deno.test("an export keeps the groups, the priorities and the order of jobs", async () => {
   const text = await withImport("", exportOfJobs);
   await withImport("", (store) => assertJobsImport(store, text));
