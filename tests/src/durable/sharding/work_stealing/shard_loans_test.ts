@@ -21,6 +21,7 @@ for (const [how, options] of [["alone", {}], ["with a queue", { queue: { concurr
     const sim = await Workers.with({ a: options, b: options });
     const [video, clip] = sim.keysOn("a") as [string, string];
     await sim.begin([video], { ms: 8_000 });
+    await sim.until(() => sim.attempts.length === 1);
     await sim.begin([clip], { ms: 100 });
     await sim.finish([clip], 700);
     await sim.finish([video], 8_000);
