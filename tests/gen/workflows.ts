@@ -57,6 +57,8 @@ await import("../src/durable/workflow/journal/requests_test.ts");
 await import("../src/durable/workflow/journal/reruns_test.ts");
 await import("../src/durable/workflow/journal/reuse_test.ts");
 await import("../src/durable/workflow/journal/unreceived_test.ts");
+await import("../src/durable/workflow/lending/faults_test.ts");
+await import("../src/durable/workflow/lending/lending_test.ts");
 await import("../src/durable/workflow/output/erased_test.ts");
 await import("../src/durable/workflow/output/output_test.ts");
 await import("../src/durable/workflow/output/reruns_test.ts");

@@ -3,15 +3,16 @@
  * @module
  */
 
-import type { HostedWorkflow, ShardLoad } from "../../host/features.ts";
+import type { HostedWorkflow, JobLoan, ShardLoad } from "../../host/features.ts";
+import { shardOf } from "../../store/shard_of.ts";
 import { ShardLoans } from "../work_stealing/shard_loans.ts";
 import type { BalancerOptions } from "./balancer_options.ts";
-import { workflowsOf } from "./local_shards.ts";
+import { claimHolder, workflowsOf } from "./local_shards.ts";
 import type { ShardMoves } from "./shard_moves.ts";
 
 /** Creates the {@linkcode ShardLoans} that lends and borrows the shards of a workflow kind. */
 export function createShardLoans(
-  { name, permits }: HostedWorkflow,
+  { name, permits, invitations }: HostedWorkflow,
   options: BalancerOptions,
   moves: ShardMoves,
 ): ShardLoans {
@@ -42,6 +43,21 @@ export function createShardLoans(
     return true;
   }
 
+  /** Invites a job to a shard of this node. One that is assigned here is the least likely to move. */
+  async function invite(): Promise<JobLoan | undefined> {
+    if (invitations === undefined) return undefined;
+    const { own, assignedNodes } = kinds.get(name)!;
+    // Shards are claimed on their first use, so an idle node may have none.
+    for (const [index, node] of assignedNodes.entries()) {
+      if (own.open.length === 0 && node === peers.self) await own.take(index);
+    }
+    const index = own.open.find((index) => assignedNodes[index] === peers.self) ?? own.open[0];
+    if (index === undefined) return undefined;
+    let key = 0;
+    while (shardOf(`${key}`, options.shards) !== index) key++;
+    return invitations.issue(`${key}`, claimHolder(own.get(index))!.claim.id);
+  }
+
   return new ShardLoans({
     kind: name,
     shards: options.shards,
@@ -51,6 +67,8 @@ export function createShardLoans(
     partners,
     loads,
     lend,
+    invite,
+    lendJob: (index, invitation) => workflowsOf(kinds.get(name)!.own.get(index), name)!.lendJob(invitation),
     probeStore: () => stored!.store.owned([]),
   });
 }

@@ -8,7 +8,9 @@
  * 4. The lender moves shards in which no work has started. This is the ordinary move, fenced by the store.
  * 5. The placement is unchanged, so the balancer moves a borrowed shard back once it has no work.
  *
- * Loans are not stored. If a message is lost or a node dies, the shard's assigned node claims it.
+ * Loans of shards are not stored. If a message is lost or a node dies, the shard's assigned node claims it.
+ *
+ * If no shard can move in step 4, the lender lends a single job of a queue; see `workflow/lending/protocol.ts`.
  * @module
  */
 
@@ -16,9 +18,9 @@ import type { Clock, ClockTimer } from "../../../base/clock.ts";
 import { ignore } from "../../../base/waiting/ignore.ts";
 import { warnOnce } from "../../../base/log.ts";
 import { LEASE_MS } from "../../common/limits.ts";
-import type { PermitUse, ShardLoad } from "../../host/features.ts";
+import type { JobLoan, PermitUse, ShardLoad } from "../../host/features.ts";
 import { LOAN_ARRIVAL_MS, LOAN_OFFER_RESEND_MS, LOAN_OFFERS_MAX, LOAN_POLL_MS } from "../limits.ts";
-import { shardsToLend } from "./loan_rule.ts";
+import { shardsToLend, shardToLendJobFrom } from "./loan_rule.ts";
 import { loanOffer, loanRequest } from "../protocol/owns_requests.ts";
 import type { LoanMessage, Peers } from "../protocol/peers.ts";
 
@@ -44,6 +46,10 @@ export interface ShardLoansOptions {
   readonly loads: () => ReadonlyMap<number, ShardLoad>;
   /** Moves a shard to `borrower`, and resolves to whether the move took place. */
   readonly lend: (index: number, borrower: string) => Promise<boolean>;
+  /** Invites a single job to one of this node's shards. Resolves to undefined if it can take none. */
+  readonly invite: () => Promise<JobLoan | undefined>;
+  /** Lends one job of a shard, and resolves to whether it did. */
+  readonly lendJob: (index: number, invitation: JobLoan) => Promise<boolean>;
 }
 
 /** Lends and borrows the shards of one kind of workflow. It has a timer only while steps wait here or elsewhere. */
@@ -80,8 +86,8 @@ export class ShardLoans {
   }
 
   /** Handles another node's offer of work or request for it. Resolves to the number of waiting steps lent. */
-  async receive({ from, room: capacity }: LoanMessage): Promise<number> {
-    const { permits, partners, loads, lend } = this.#options;
+  async receive({ from, room: capacity, invitation }: LoanMessage): Promise<number> {
+    const { permits, partners, loads, lend, lendJob } = this.#options;
     if (capacity === undefined) this.#lenders.add(from);
     else this.#offeredAt.delete(from);
     if (!partners().includes(from)) return 0;
@@ -92,6 +98,10 @@ export class ShardLoans {
     const moves = shardsToLend(all, capacity).map(async (index) =>
       await lend(index, from) ? all.get(index)!.waitingSteps : 0
     );
+    if (moves.length === 0 && invitation !== undefined) {
+      const index = shardToLendJobFrom(all);
+      return Number(index !== undefined && await lendJob(index, invitation));
+    }
     return (await Promise.all(moves)).reduce((sum, steps) => sum + steps, 0);
   }
 
@@ -123,7 +133,8 @@ export class ShardLoans {
 
   #offerWork(nodes: readonly string[]): void {
     const { kind, clock, peers, loads } = this.#options;
-    if (shardsToLend(loads(), 1).length === 0) return this.#warnOfFewShards();
+    const all = loads();
+    if (shardsToLend(all, 1).length === 0 && shardToLendJobFrom(all) === undefined) return this.#warnOfFewShards();
     for (const node of nodes) {
       if (peers.trySend(node, loanOffer(kind, peers.self)) === "sent") this.#offeredAt.set(node, clock.now());
     }
@@ -157,19 +168,19 @@ export class ShardLoans {
 
   /** Asks each lender in turn until one lends work. If one does not respond, a later poll tries the next. */
   async #borrow(capacity: number): Promise<void> {
-    const { kind, clock, peers, permits, partners, probeStore } = this.#options;
+    const { kind, clock, peers, permits, partners, probeStore, invite } = this.#options;
     const mayBorrow = () => Math.min(capacity, this.#capacity) > 0 && partners().length > 0;
     if (this.#lenders.size === 0 || this.#isProbingStore || !mayBorrow()) return;
     // Probe the store first: a node that is cut off from it looks idle, and heartbeats take seconds to show that.
     this.#isProbingStore = true;
-    await probeStore().finally(() => this.#isProbingStore = false);
+    const [invitation] = await Promise.all([invite(), probeStore()]).finally(() => this.#isProbingStore = false);
     for (const node of this.#lenders) {
       if (!mayBorrow()) return;
       this.#lenders.delete(node);
       const { requests } = permits;
       const expectedWork = this.#expectedWork = { until: clock.now() + LOAN_ARRIVAL_MS, requests: Infinity };
       const options = { timeout: LEASE_MS, about: { target: node, messageType: "owns" } };
-      const response = await peers.ask(node, loanRequest(kind, peers.self, capacity), options);
+      const response = await peers.ask(node, loanRequest(kind, peers.self, capacity, invitation), options);
       const steps = response.kind === "reply" ? response.value as number : 0;
       expectedWork.until = clock.now() + LOAN_ARRIVAL_MS;
       expectedWork.requests = requests + Math.min(steps, capacity);

@@ -81,14 +81,16 @@ export class Overview {
     const stored = this.#sources.index.held;
     for (const [key, error] of stored) yield { key, error: this.#runs.get(key)?.held?.error ?? error };
     for (const [key, { held }] of this.#runs) {
-      if (held !== undefined && !stored.has(key)) yield { key, error: held.error };
+      if (held !== undefined && !stored.has(key) && this.#sources.shard.owns(key)) yield { key, error: held.error };
     }
   }
 
   get heldCount(): number {
     const stored = this.#sources.index.held;
     let count = stored.size;
-    for (const [key, { held }] of this.#runs) if (held !== undefined && !stored.has(key)) count++;
+    for (const [key, { held }] of this.#runs) {
+      if (held !== undefined && !stored.has(key) && this.#sources.shard.owns(key)) count++;
+    }
     return count;
   }
 

@@ -36,10 +36,13 @@ export class StickyJobs {
 
   /** Whether any job that is between two steps keeps the shard here. */
   get keepShard(): boolean {
-    const now = this.#clock.now();
-    return this.#jobs.values().some(({ leftMs, since, expiresAt }) =>
-      since !== undefined && now < Math.min(since + leftMs, expiresAt)
-    );
+    return this.#jobs.keys().some((key) => this.has(key));
+  }
+
+  /** Whether a job is between two steps, and should stay here. */
+  has(key: string): boolean {
+    const job = this.#jobs.get(key);
+    return job?.since !== undefined && this.#clock.now() < Math.min(job.since + job.leftMs, job.expiresAt);
   }
 
   /**

@@ -39,8 +39,8 @@ export class Workers extends Simulation {
   readonly entities: Map<string, Entities> = new Map();
   readonly store: MemoryStore;
 
-  constructor(store: MemoryStore = new AuditedStore({ shards: SHARDS })) {
-    super({ seed: 7 });
+  constructor(store: MemoryStore = new AuditedStore({ shards: SHARDS }), seed = 7) {
+    super({ seed });
     this.store = store;
   }
 

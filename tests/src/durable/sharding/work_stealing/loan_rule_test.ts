@@ -12,6 +12,7 @@ function load({ hasBegun = false, isHeld = false, isSticky = false, isLong = fal
     ...times,
     ...searches,
     hasLongHistory: () => isLong,
+    hasLendableJob: () => false,
     ...changes,
   };
 }

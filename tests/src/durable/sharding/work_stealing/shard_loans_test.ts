@@ -422,7 +422,14 @@ function fleet(size: number, probeStore = () => Promise.resolve()) {
       const permits = { room: 0, waiting: 1, requests: 0, pausedUntil: 0, changedAt: Infinity, shareWith: () => {} };
       const searches = { hasBegunWork: () => false, hasHeldCode: () => false, hasStickyJobs: () => false };
       const times = { waitedMs: 1_000, fullMs: 0, commitMs: 2, hasLongHistory: () => false };
-      const load = { workflows: 1, waitingSteps: 1, isLoading: false, ...times, ...searches };
+      const load = {
+        workflows: 1,
+        waitingSteps: 1,
+        isLoading: false,
+        hasLendableJob: () => false,
+        ...times,
+        ...searches,
+      };
       const ask = async (to: string, { loan }: { loan: LoanMessage }): Promise<unknown> => {
         sent.push(`${loan.room ? "request" : "offer"} ${self}>${to}`);
         if (silent.has(to)) await new Promise(() => {});
@@ -435,6 +442,8 @@ function fleet(size: number, probeStore = () => Promise.resolve()) {
         partners: () => names.filter((name) => name !== self),
         loads: () => new Map([[0, load]]),
         lend: () => Promise.resolve(true),
+        invite: () => Promise.resolve(undefined),
+        lendJob: () => Promise.resolve(false),
       });
       return { permits, load, loans };
     });
