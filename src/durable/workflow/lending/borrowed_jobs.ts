@@ -99,8 +99,8 @@ export class BorrowedJobs {
   }
 
   /**
-   * Gives all jobs back, once no step of the shard is running. Resolves with `false`, and keeps them, if that would lose
-   * the result of a step.
+   * Gives all jobs back, once no step of the shard is running. Resolves with `false`, and keeps them, if that would
+   * lose the result of a step.
    */
   async giveAllBack(): Promise<boolean> {
     if (this.#jobs.size === 0) return true;

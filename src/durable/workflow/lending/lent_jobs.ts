@@ -81,7 +81,9 @@ export class LentJobs {
     return this.#jobs.get(key)?.reactsAt === length;
   }
 
-  /** Has the borrower of a lent job perform an operation. Resolves with `false` if that loan has turned out to be over. */
+  /**
+   * Has the borrower of a lent job perform an operation. Resolves with `false` if that loan has turned out to be over.
+   */
   async forward(key: string, operation: WorkflowOperation, { timeout, signal }: SendOptions): Promise<VisitReply> {
     const { loan } = this.#jobs.get(key)!;
     const closed = this.#closed.signal;

@@ -8,7 +8,8 @@
  * 1. The idle worker sends an _invitation_ with its request for work. Only one claim of one shard can use it, once.
  * 2. The home stops the job's run, in which no work has begun, and stores the invitation as the job's `loan`. From now
  *    on, each run of the home stops at its first read.
- * 3. The home _visits_ the borrower's shard: when the history changes, and once a second. The first visit starts the run.
+ * 3. The home _visits_ the borrower's shard: when the history changes, and once a second. The first visit starts the
+ *    run.
  * 4. The run sends its requests to the journal, which refuses them once the loan is over.
  * 5. The loan ends with the job, or when the borrower gives the job back, or when the owner of the borrower's shard
  *    replies that it does not have the job. That reply is final, because nothing but the invitation starts a loan.
