@@ -83,7 +83,9 @@ export class BorrowedJobs {
     if (isNew) this.#borrow(key, loanId);
     const job = this.#jobs.get(key);
     if (job?.loanId === loanId) {
-      if (isNew || news !== undefined) this.#runs.wake(key, news === "interrupted");
+      // After a silence, a visit proves nothing: it may have been delayed, or come from a new home that has no news.
+      const isInterrupted = news === "interrupted" || job.isOutOfTouch;
+      if (isNew || news !== undefined || isInterrupted) this.#runs.wake(key, isInterrupted);
       if (operation === undefined) return (job.visited(), {});
       try {
         return { result: await this.#perform(key, job, operation) };

@@ -188,3 +188,25 @@ Deno.test("a borrower that is cut off from the home keeps its result, and begins
   await sim.advance(2_000);
   assertGreaterOrEqual(sim.works[1]!.at, resumedAt);
 });
+
+Deno.test("a visit that a partition has delayed lets no step of a paused job begin", async () => {
+  using _ = recordLog();
+  const { sim, home, borrower, job, ends } = await withLentJob(async ({ step, sleep }, { work }) => {
+    await step("one", () => work("one", 100));
+    await sleep(1_000);
+    await step("two", () => work("two", 100));
+  });
+  await sim.advance(200);
+  // The second step waits for the permit of one of these.
+  await sim.begin(["busy-1", "busy-2"], { ms: 5_500 });
+  await sim.advance(1_500);
+  const fault = sim.partition([home], [borrower]);
+  await sim.advance(1_100);
+  await sim.run(job.pause());
+  await sim.advance(4_000);
+  fault.heal();
+  await sim.advance(5_000);
+  assertEquals(ends(), ["one done"]);
+  await sim.run(job.resume());
+  await sim.run(job.result(), 2_000);
+});
