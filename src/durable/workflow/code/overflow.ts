@@ -8,6 +8,7 @@ import { VALUE_LENGTH_MAX } from "../../common/limits.ts";
 import { uncheckedText } from "../../value/storable.ts";
 import { HeldError } from "../api/errors.ts";
 import { type Entry, lengthOfEntry } from "../history/commands.ts";
+import { LOAN_ENTRIES_LENGTH_MAX } from "../limits.ts";
 
 /** The size from which entries are measured exactly. `lengthOfEntry` underestimates child calls and escaped text. */
 const EXACT_LENGTH_MIN = VALUE_LENGTH_MAX / 4;
@@ -29,6 +30,14 @@ export function sizeLimitError(entries: readonly Entry[]): HeldError | undefined
     return undefined;
   }
   return overflowError(entries.filter((entry) => "asked" in entry).length);
+}
+
+/** The error for entries of a lent job that may not fit into one frame between nodes; undefined if they do. */
+export function loanLimitError(entries: readonly Entry[]): HeldError | undefined {
+  if (exactLength(entries) <= LOAN_ENTRIES_LENGTH_MAX) return undefined;
+  return new HeldError(
+    "its code asks for more at once than a lent job can send. It continues on its own worker when no step is running",
+  );
 }
 
 function exactLength(entries: readonly Entry[]): number {

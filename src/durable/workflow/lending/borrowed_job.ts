@@ -6,7 +6,7 @@
 import { sleep } from "../../../base/waiting/delay.ts";
 import { backoffMs } from "../../../base/waiting/backoff.ts";
 import { ignore } from "../../../base/waiting/ignore.ts";
-import { ActorFailedError, MessageError } from "../../../errors/message_errors.ts";
+import { ActorFailedError, MessageError, MessageRefusedError } from "../../../errors/message_errors.ts";
 import type { AnyMessage } from "../../../message.ts";
 import { Delivery } from "../../actor/messages/delivery.ts";
 import { DELIVERY_TIMEOUT_MS, IDEMPOTENCY_RETENTION_MS } from "../../common/limits.ts";
@@ -96,7 +96,8 @@ export class BorrowedJob {
         return reply.value;
       } catch (error) {
         if (signal.aborted) break;
-        if (!(error instanceof MessageError) || error instanceof ActorFailedError) throw error;
+        const isFinal = error instanceof ActorFailedError || error instanceof MessageRefusedError;
+        if (isFinal || !(error instanceof MessageError)) throw error;
         await sleep(clock, backoffMs(failures, LOAN_RESEND), signal);
       }
     }

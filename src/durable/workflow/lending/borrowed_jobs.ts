@@ -23,7 +23,7 @@ export interface BorrowedRuns {
   isOpen(): boolean;
   /** Wakes the run of a job, or starts one. */
   wake(key: string, isInterrupted: boolean): void;
-  /** Whether a job has a run, is parked, or is in a short wait. */
+  /** Whether a job has a run that is in progress, is parked, or is in a short wait. */
   isInProgress(key: string): boolean;
   /** Whether an attempt of a job has ended, and its result is not stored yet. */
   hasUnstoredResult(key: string): boolean;
@@ -155,7 +155,7 @@ export class BorrowedJobs {
     if (this.#jobs.size === 0) this.#timer = void this.#timer?.cancel();
   }
 
-  /** Gives back the jobs that have ended or are in a long wait, and reminds a silent home of the others. */
+  /** Gives back the jobs that are no longer in progress, and reminds a silent home of the others. */
   #scheduleReview(): void {
     this.#timer ??= this.#shard.clock.schedule(LOAN_VISITS.everyMs, () => {
       this.#timer = undefined;

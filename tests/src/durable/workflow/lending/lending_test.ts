@@ -4,7 +4,7 @@ import { assert, assertEquals, assertGreaterOrEqual, assertLess, assertNotEquals
 import { Rejection } from "../../../../../mod.ts";
 import { SeededRandom } from "../../../../../src/testing/seeded_random.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
-import { upTo } from "../../sharding/simulated_workers.ts";
+import { Jobs, upTo } from "../../sharding/simulated_workers.ts";
 import { type Code, Fleet } from "./fleet.ts";
 
 /** Three workers, and a job that has begun on a borrower. `other` is the third worker. */
@@ -209,4 +209,21 @@ Deno.test("a visit that a partition has delayed lets no step of a paused job beg
   assertEquals(ends(), ["one done"]);
   await sim.run(job.resume());
   await sim.run(job.result(), 2_000);
+});
+
+Deno.test("a lent job that asks for more than a frame can carry continues at home, and repeats no step", async () => {
+  using _ = recordLog();
+  const { sim, job, ends } = await withLentJob(
+    async ({ step, start }, { work }) => {
+      const slow = step("slow", () => work("slow", 3_000));
+      await step("quick", () => work("quick", 100));
+      const input = { ms: 1, text: "語".repeat(1_000_000) };
+      await Promise.all([slow, ...upTo(6).map((n) => start(Jobs, `child-${n}`, input))]);
+    },
+    0,
+    undefined,
+    { maxSteps: 2, forgets: false },
+  );
+  await sim.run(job.result(), 10_000);
+  assertEquals(ends(), ["slow done", "quick done"]);
 });
