@@ -6,6 +6,7 @@ import { Entities, type StepDefaults } from "@cinema/cinema/durable";
 import { assertBadJobsAreRefused, assertJobsImport, exportOfJobs } from "../src/durable/queue/exported_jobs.ts";
 import { assertAheadContinues } from "../src/durable/workflow/fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../src/durable/workflow/fixtures/concurrency.ts";
+import { assertLentJobContinues } from "../src/durable/workflow/fixtures/loan.ts";
 import { assertOldJobsContinue, readOldJobs } from "../src/durable/workflow/fixtures/old_jobs.ts";
 import { assertPausedQueueContinues } from "../src/durable/workflow/fixtures/paused_queue.ts";
 import { assertQueueOverridesContinue } from "../src/durable/workflow/fixtures/queue_overrides.ts";
@@ -27,6 +28,11 @@ Deno.test("Pre-admitted jobs in a stored fixture resume", () => inStore(({ store
 
 Deno.test("Jobs in a stored fixture that yielded their slot during a shard drain resume", () =>
   inStore(({ store }) => assertStandstillContinues(store)));
+
+for (const shards of [1, 64]) {
+  Deno.test(`A lent job in a stored fixture continues without its borrower (shards: ${shards})`, () =>
+    inStore(({ store }) => assertLentJobContinues(store), { shards }));
+}
 
 Deno.test("The jobs of an old queue keep their groups, priorities, order, pauses and callers", () =>
   inStore(async ({ store }) => {

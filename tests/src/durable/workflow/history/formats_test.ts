@@ -13,6 +13,7 @@ import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
 import { assertForksContinue } from "../fixtures/forks.ts";
 import { assertGroupAdmissionsCount } from "../fixtures/group_admissions.ts";
+import { assertLentJobContinues } from "../fixtures/loan.ts";
 import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
 import { assertQueueOverridesContinue } from "../fixtures/queue_overrides.ts";
 import { assertReceiptsAreRead } from "../fixtures/receipts.ts";
@@ -50,6 +51,12 @@ Deno.test("reruns and delayed starts in a stored fixture resume", () =>
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertRerunsContinue(store);
+  }));
+
+Deno.test("a lent job in a stored fixture continues without its borrower", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertLentJobContinues(store);
   }));
 
 Deno.test("concurrency-limited jobs in a stored fixture resume in order and keep their failed runs", () =>
