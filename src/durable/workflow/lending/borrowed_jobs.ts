@@ -23,7 +23,7 @@ export interface BorrowedRuns {
   isOpen(): boolean;
   /** Wakes the run of a job, or starts one. */
   wake(key: string, isInterrupted: boolean): void;
-  /** Whether a job has a run, is parked, or is in a short wait. */
+  /** Whether a job has a run that is in progress, is parked, or is in a short wait. */
   isInProgress(key: string): boolean;
   /** Whether an attempt of a job has ended, and its result is not stored yet. */
   hasUnstoredResult(key: string): boolean;
@@ -83,7 +83,9 @@ export class BorrowedJobs {
     if (isNew) this.#borrow(key, loanId);
     const job = this.#jobs.get(key);
     if (job?.loanId === loanId) {
-      if (isNew || news !== undefined) this.#runs.wake(key, news === "interrupted");
+      // After a silence, a visit proves nothing: it may have been delayed, or come from a new home that has no news.
+      const isInterrupted = news === "interrupted" || job.isOutOfTouch;
+      if (isNew || news !== undefined || isInterrupted) this.#runs.wake(key, isInterrupted);
       if (operation === undefined) return (job.visited(), {});
       try {
         return { result: await this.#perform(key, job, operation) };
@@ -153,7 +155,7 @@ export class BorrowedJobs {
     if (this.#jobs.size === 0) this.#timer = void this.#timer?.cancel();
   }
 
-  /** Gives back the jobs that have ended or are in a long wait, and reminds a silent home of the others. */
+  /** Gives back the jobs that are no longer in progress, and reminds a silent home of the others. */
   #scheduleReview(): void {
     this.#timer ??= this.#shard.clock.schedule(LOAN_VISITS.everyMs, () => {
       this.#timer = undefined;

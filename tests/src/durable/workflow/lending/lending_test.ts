@@ -4,7 +4,7 @@ import { assert, assertEquals, assertGreaterOrEqual, assertLess, assertNotEquals
 import { Rejection } from "../../../../../mod.ts";
 import { SeededRandom } from "../../../../../src/testing/seeded_random.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
-import { upTo } from "../../sharding/simulated_workers.ts";
+import { Jobs, upTo } from "../../sharding/simulated_workers.ts";
 import { type Code, Fleet } from "./fleet.ts";
 
 /** Three workers, and a job that has begun on a borrower. `other` is the third worker. */
@@ -187,4 +187,43 @@ Deno.test("a borrower that is cut off from the home keeps its result, and begins
   await sim.run(job.resume());
   await sim.advance(2_000);
   assertGreaterOrEqual(sim.works[1]!.at, resumedAt);
+});
+
+Deno.test("a visit that a partition has delayed lets no step of a paused job begin", async () => {
+  using _ = recordLog();
+  const { sim, home, borrower, job, ends } = await withLentJob(async ({ step, sleep }, { work }) => {
+    await step("one", () => work("one", 100));
+    await sleep(1_000);
+    await step("two", () => work("two", 100));
+  });
+  await sim.advance(200);
+  // The second step waits for the permit of one of these.
+  await sim.begin(["busy-1", "busy-2"], { ms: 5_500 });
+  await sim.advance(1_500);
+  const fault = sim.partition([home], [borrower]);
+  await sim.advance(1_100);
+  await sim.run(job.pause());
+  await sim.advance(4_000);
+  fault.heal();
+  await sim.advance(5_000);
+  assertEquals(ends(), ["one done"]);
+  await sim.run(job.resume());
+  await sim.run(job.result(), 2_000);
+});
+
+Deno.test("a lent job that asks for more than a frame can carry continues at home, and repeats no step", async () => {
+  using _ = recordLog();
+  const { sim, job, ends } = await withLentJob(
+    async ({ step, start }, { work }) => {
+      const slow = step("slow", () => work("slow", 3_000));
+      await step("quick", () => work("quick", 100));
+      const input = { ms: 1, text: "語".repeat(1_000_000) };
+      await Promise.all([slow, ...upTo(6).map((n) => start(Jobs, `child-${n}`, input))]);
+    },
+    0,
+    undefined,
+    { maxSteps: 2, forgets: false },
+  );
+  await sim.run(job.result(), 10_000);
+  assertEquals(ends(), ["slow done", "quick done"]);
 });
