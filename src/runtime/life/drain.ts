@@ -39,6 +39,8 @@ interface DrainOptions {
   /** The root of a subtree; undefined for the whole system. */
   readonly root?: Cell;
   readonly timeoutMs: number;
+  /** When the work must be over, if the caller needs more of the timeout than the `stopped` hooks do. */
+  readonly deadlineMs?: number;
   /** The time for each handler of the root, in place of its `stopTimeout`. */
   readonly rootHandlerMs?: number | undefined;
 }
@@ -108,7 +110,7 @@ export class Drain {
     const cells = cellsOf(finishing.scope);
     const waitsForHooks = root === undefined && cells.some((cell) => cell.loop.incarnation?.actor.stopped);
     const keptMs = waitsForHooks ? Math.min(timeoutMs * HOOKS_SHARE, STOP_TIMEOUT_MS) : graceOf(timeoutMs);
-    const deadlineMs = timeoutMs - keptMs;
+    const deadlineMs = this.#options.deadlineMs ?? timeoutMs - keptMs;
     const handlerMs = handlerMsOf(timeoutMs);
     const isOver = passedMs >= deadlineMs;
     // The work of others may need an actor whose handler is overdue, such as one with a short `stopTimeout`.

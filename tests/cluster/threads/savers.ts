@@ -35,8 +35,8 @@ class Saver extends MethodActor {
 
   ping(): void {}
 
-  async save(_: object, ctx: ContextOf<Saver>): Promise<void> {
-    await ctx.sleep(5);
+  async save({ ms = 5 }: { ms?: number }, ctx: ContextOf<Saver>): Promise<void> {
+    await ctx.sleep(ms);
     this.#database.insert();
   }
 
