@@ -2,7 +2,7 @@
  * Finds the work that a return or `again()` loses, because the code has not awaited it. Such a loss holds the workflow.
  *
  * - The hold comes before the return's cancellations are stored, so that corrected code still fits the history.
- * - A cancelled sleep loses work only if some would have followed it. A copy in which that sleep ends shows that.
+ * - A cancelled sleep loses no work if a copy in which that sleep ends asks for none, and has none left running.
  * - Callers get no result while a step that was left running may still cause a hold.
  *
  * Only the runtime knows whether a promise has a handler, and it says so only once the promise is rejected. Where that
@@ -108,25 +108,16 @@ export class MissingAwaits {
 
   /** Rejects the promises of a copy's running steps. Returns the name of the first step if an error is unhandled. */
   async failRunningSteps(): Promise<string | undefined> {
-    const [first] = this.#runningSteps();
-    return await this.#countUnhandledFailures() > 0 ? shownName(first!.name) : undefined;
-  }
-
-  /** Rejects the promises of a copy's running steps, and counts the rejections that nothing handles. */
-  async #countUnhandledFailures(): Promise<number> {
     const { activations, unawaited } = this.#host;
-    const steps = this.#runningSteps();
-    if (steps.length === 0) return 0;
+    const steps = this.#host.lateCommands().filter(({ error }) => error === undefined);
+    if (steps.length === 0) return undefined;
+    const name = shownName(steps[0]!.name);
     await this.#host.activate(() => {
       activations.ignoreUnhandled();
-      const error = unawaited.errorAtReturn(shownName(steps[0]!.name));
+      const error = unawaited.errorAtReturn(name);
       for (const step of steps) step.reject(error);
     });
-    return (await activations.unhandled()).length;
-  }
-
-  #runningSteps(): PendingCommand[] {
-    return this.#host.lateCommands().filter(({ error }) => error === undefined);
+    return (await activations.unhandled()).length > 0 ? name : undefined;
   }
 
   /** Rehearses the end of the cancelled sleeps whose errors nothing has caught. */
@@ -135,22 +126,19 @@ export class MissingAwaits {
       .flatMap((error) => this.#sleepByError.get(error) ?? [])
       .filter((name) => !this.#idleSleeps.has(name));
     const copy = sleeps.length > 0 ? await this.#host.copy(sleeps) : undefined;
-    if (copy === undefined || copy.#workCount > this.#workCount) return;
-    if (await copy.#findLossSoFar(this.#idleSleeps) !== undefined || await this.#waitsForMoreStepsIn(copy)) return;
+    if (copy === undefined || copy.#workCount > this.#workCount || copy.#hasRunningWork) return;
+    if (await copy.#findLossSoFar(this.#idleSleeps) !== undefined) return;
     for (const name of sleeps) this.#idleSleeps.add(name);
   }
 
-  /** Whether code that a cancelled sleep ends here still waits for a running step in `copy`, as in a `Promise.all`. */
-  async #waitsForMoreStepsIn(copy: MissingAwaits): Promise<boolean> {
-    const count = await copy.#countUnhandledFailures();
-    if (count === 0) return false;
-    const plainCopy = await this.#host.copy();
-    return plainCopy === undefined || count > await plainCopy.#countUnhandledFailures();
+  /** Whether any work has yet to end. A copy runs none, so it cannot show what would follow that work. */
+  get #hasRunningWork(): boolean {
+    return this.#host.pending.size + this.#host.lateGroups().length > 0;
   }
 
-  /** How many steps the code has asked for, plus the waits of its shields. */
+  /** How many steps the code has asked for. */
   get #workCount(): number {
-    return this.#host.steps.size + this.#droppedCount + this.#host.pending.waits.size;
+    return this.#host.steps.size + this.#droppedCount;
   }
 
   async #findLossSoFar(idleSleeps: ReadonlySet<unknown>): Promise<string | undefined> {
