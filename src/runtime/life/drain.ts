@@ -40,9 +40,9 @@ interface DrainOptions {
   readonly root?: Cell;
   readonly timeoutMs: number;
   /** When the work must be over, if the caller needs more of the timeout than the `stopped` hooks do. */
-  readonly deadlineMs?: number;
+  readonly workMs?: number;
   /** The time for each handler of the root, in place of its `stopTimeout`. */
-  readonly rootHandlerMs?: number | undefined;
+  readonly rootMs?: number | undefined;
 }
 
 /** Half of a timeout. If there is none, the default stop timeout takes its place. */
@@ -77,8 +77,8 @@ export class Drain {
 
   /** Begins the first phase; returns undefined if no actor has work. */
   static begin(runtime: Runtime, options: DrainOptions): Drain | undefined {
-    const askTimeoutMs = handlerMsOf(options.timeoutMs);
-    const finishing = Finishing.begin({ runtime, root: options.root, askTimeoutMs, isFinal: true });
+    const { root, timeoutMs } = options;
+    const finishing = Finishing.begin({ runtime, root, askTimeoutMs: handlerMsOf(timeoutMs), isFinal: true });
     return finishing && new Drain(finishing, options);
   }
 
@@ -106,11 +106,11 @@ export class Drain {
   #check(): void {
     this.close();
     const { finishing, passedMs } = this;
-    const { root, timeoutMs, rootHandlerMs } = this.#options;
+    const { root, timeoutMs, workMs, rootMs } = this.#options;
     const cells = cellsOf(finishing.scope);
     const waitsForHooks = root === undefined && cells.some((cell) => cell.loop.incarnation?.actor.stopped);
     const keptMs = waitsForHooks ? Math.min(timeoutMs * HOOKS_SHARE, STOP_TIMEOUT_MS) : graceOf(timeoutMs);
-    const deadlineMs = this.#options.deadlineMs ?? timeoutMs - keptMs;
+    const deadlineMs = workMs ?? timeoutMs - keptMs;
     const handlerMs = handlerMsOf(timeoutMs);
     const isOver = passedMs >= deadlineMs;
     // The work of others may need an actor whose handler is overdue, such as one with a short `stopTimeout`.
@@ -118,7 +118,7 @@ export class Drain {
     let nextMs = Math.min(handlerMs - ABORT_GRACE_MS, deadlineMs - passedMs);
     for (const cell of cells) {
       if (cell.loop.stop?.drain === false || cell.loop.incarnation?.isClosed) continue;
-      const limitMs = (cell === root ? rootHandlerMs : undefined) ?? cell.options.stopTimeout ?? handlerMs;
+      const limitMs = (cell === root ? rootMs : undefined) ?? cell.options.stopTimeout ?? handlerMs;
       const graceMs = graceOf(isOver && root === undefined ? Math.min(limitMs, timeoutMs) : limitMs);
       let leftMs = limitMs - graceMs - Math.min(passedMs, cell.isBusy ? cell.busyMs! : 0);
       const isSpared = leftMs <= 0 && cell !== root && areOthersWorking;
@@ -174,7 +174,7 @@ export class Drain {
 /** Drains an actor and its descendants. From now on, the actor takes messages only from those. */
 export async function drainSubtree(root: Cell, timeout: number | undefined): Promise<void> {
   const limitMs = timeout ?? root.options.stopTimeout;
-  const options = { root, timeoutMs: limitMs ?? Infinity, rootHandlerMs: timeout };
+  const options = { root, timeoutMs: limitMs ?? Infinity, rootMs: timeout };
   const drain = root.isStopping ? undefined : Drain.begin(root.runtime, options);
   if (drain !== undefined) {
     refuseOutsiders(root);
