@@ -69,7 +69,7 @@ export class Dossier {
   /** Whether a cancel was told that it has taken effect. */
   isCancelled = false;
   /** The tick at which that was first told. */
-  cancelledSince: number = Infinity;
+  cancelledSince: number = Number.POSITIVE_INFINITY;
   isBugFixed = false;
   /** The accepted starts of its key in the kind with `rerun`, each with those that were accepted before it was sent. */
   readonly restarts: Map<string, readonly string[]> = new Map();
