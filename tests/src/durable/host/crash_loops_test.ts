@@ -54,6 +54,7 @@ for (const place of PLACES) {
 for (const [setup, replicas] of [["one process", undefined], ["three replicas", 3]] as const) {
   Deno.test(`a queue continues behind a job whose code is deadly before its first step (${setup})`, async () => {
     using sim = new CrashingService({ replicas });
+    sim.hasQueue = true;
     await sim.restart();
     await sim.advance(7_000);
     await sim.run(sim.entities.pauseQueue(Scans));

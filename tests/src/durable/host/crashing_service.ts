@@ -47,6 +47,8 @@ export const HOUR_MS = 3_600_000;
 export class CrashingService extends Simulation implements Disposable {
   /** Until this is set, a file whose name starts with "bad" kills its process. */
   isFixed = false;
+  /** Whether the next processes host `Scans`, whose queue commits at each start. */
+  hasQueue = false;
   /** How long an actor takes to render a file. Rendering throws for a name that starts with "failing". */
   renderMs = 0;
   downtimeMs = 1_000;
@@ -200,7 +202,9 @@ export class CrashingService extends Simulation implements Disposable {
       if (place !== "step") parse(key);
       return key;
     });
-    entities.host(Scans, (_, { key }) => Promise.resolve(parse(key)).then(() => key), { queue: { concurrency: 2 } });
+    if (this.hasQueue) {
+      entities.host(Scans, (_, { key }) => Promise.resolve(parse(key)).then(() => key), { queue: { concurrency: 2 } });
+    }
     entities.host(Orders, async (_, { key, step }) => {
       await step("pack", () => work(5_000));
       await step("ship", () => void (isDead || this.shipped.add(key)));

@@ -1,5 +1,5 @@
 // Jobs on few shards are lent all the time, while workers die, close, stall and lose each other. In virtual time.
-// `LENDING_SEEDS=FROM-TO` runs other seeds.
+// `-- --seeds=FROM-TO` runs other seeds.
 
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import { SeededRandom } from "../../../../../src/testing/seeded_random.ts";
@@ -7,7 +7,8 @@ import { recordLog } from "../../../../support/recorded_log.ts";
 import { Jobs, upTo } from "../../sharding/simulated_workers.ts";
 import { type Code, Fleet, type Work } from "./fleet.ts";
 
-const [FROM, TO] = (Deno.env.get("LENDING_SEEDS") ?? "1-3").split("-").map(Number) as [number, number];
+const SEEDS = Deno.args.find((arg) => arg.startsWith("--seeds="))?.slice("--seeds=".length) ?? "1-3";
+const [FROM, TO] = SEEDS.split("-").map(Number) as [number, number];
 const WORKERS = ["b", "c", "d"];
 const CONCURRENCY = 3;
 
