@@ -11,7 +11,12 @@ Deno.test("A resumed step waits for shard ownership to be confirmed if the lease
     attempts: 1,
     blocked() {},
     admit() {},
-    environment: { shard, attempts: { heldBack() {} }, hostedWorkflow: { permits: { request() {} }, backlog: {} } },
+    environment: {
+      shard,
+      ...shard,
+      attempts: { heldBack() {} },
+      hostedWorkflow: { permits: { request() {} }, backlog: {} },
+    },
   };
   const task = { tries: {}, storeRecord: () => void (unconfirmed = confirmed.promise) };
   let isCleared = false;
@@ -28,7 +33,7 @@ Deno.test("A resumed step releases its permit and waits if its run was cancelled
   let blocked: Promise<void> | undefined;
   let released = 0;
   const hostedWorkflow = { permits: { request() {}, release: () => released++ }, backlog: {} };
-  const environment = { shard: { unconfirmed() {} }, attempts: { heldBack() {} }, hostedWorkflow };
+  const environment = { shard: { unconfirmed() {} }, unconfirmed() {}, attempts: { heldBack() {} }, hostedWorkflow };
   const host = { attempts: 1, blocked: () => blocked, admit() {}, waits() {}, environment };
   const task = { tries: {}, storeRecord: () => void (blocked = new Promise(() => {})) };
   let isCleared = false;
@@ -42,7 +47,7 @@ Deno.test("A step that is parked while it waits asks for no permit afterwards", 
   const clock = new ManualClock();
   let requests = 0;
   const hostedWorkflow = { permits: { request: () => void requests++ }, backlog: { fillsHeap: true } };
-  const environment = { clock, hostedWorkflow, shard: { unconfirmed() {} }, attempts: { heldBack() {} } };
+  const environment = { clock, hostedWorkflow, unconfirmed() {}, attempts: { heldBack() {} } };
   const task = { isOver: false };
   const host = { environment, mayBeParked: true, blocked() {}, admit() {}, waits: () => task.isOver = true };
   new AttemptWaits(host as unknown as TaskHost, task as Task).acquire();
