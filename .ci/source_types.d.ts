@@ -34,12 +34,12 @@ declare module "@cinema/cinema/threads" {
   export * from "#source/cluster/threads/mod.ts";
 }
 declare module "@cinema/cinema/observer" {
-  export * from "#source/cluster/observer/mod.ts";
+  export * from "#source/src/observer/mod.ts";
 }
 declare module "@cinema/cinema/telemetry" {
-  export * from "#source/cluster/telemetry/mod.ts";
+  export * from "#source/src/telemetry/mod.ts";
 }
 declare module "@cinema/cinema/cli" {}
 declare module "@cinema/cinema/testing" {
-  export * from "#source/cluster/testing/mod.ts";
+  export * from "#source/src/testing/mod.ts";
 }

@@ -4,7 +4,7 @@
  */
 
 import { CinemaError, MessageError, type MessageErrorOptions } from "../mod.ts";
-import { brand } from "../src/spi.ts";
+import { brand } from "../src/actor/spi.ts";
 
 /**
  * Thrown when a client cannot connect to a server, or their handshake fails. No message was sent. `cause` is the

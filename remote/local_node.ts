@@ -4,7 +4,7 @@
  */
 
 import type { ActorRef, AnyMessage } from "../mod.ts";
-import { refuseUnknown } from "../src/spi.ts";
+import { refuseUnknown } from "../src/actor/spi.ts";
 
 /**
  * An actor and its public name, for use with a {@linkcode MessageRouter}.

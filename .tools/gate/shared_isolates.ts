@@ -14,16 +14,22 @@ import { HEAVY, partOf, type TestPart } from "./test_lists.ts";
  * share one isolate for each folder.
  */
 const SUITES = Object.entries({
-  "tests/src/durable/workflow/": "workflows",
-  "tests/src/durable/queue/": "queues",
-  "tests/src/durable/sharding/": "sharding",
+  "tests/src/workflow/queue/": "queues",
+  "tests/src/workflow/": "workflows",
+  "tests/src/sharding/": "sharding",
   "tests/src/durable/": "durable",
+  "tests/src/store/": "stores",
+  "tests/src/keyed/": "durable",
+  "tests/src/entities/": "durable",
   "tests/src/testing/": "testing",
   "tests/src/values/": "values",
   "tests/src/web/": "web",
-  "tests/src/": "actors",
+  "tests/src/observer/": "observer",
+  "tests/src/cli/": "tools",
+  "tests/src/telemetry/": "tools",
+  "tests/src/actor/": "actors",
+  "tests/src/base/": "actors",
   "tests/remote/": "remote",
-  "tests/cluster/observer/": "observer",
   "tests/cluster/": "cluster",
   "tests/sim/": "simulations",
 });

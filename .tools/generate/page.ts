@@ -1,5 +1,5 @@
 /**
- * Makes `cluster/observer/gen/assets.ts` from `cluster/observer/page/`: the observer's page as three texts, so that the
+ * Makes `src/observer/gen/assets.ts` from `src/observer/page/`: the observer's page as three texts, so that the
  * package reads no file to serve it.
  *
  * `deno task generate page` writes the file. With `--check`, as in the gate, it only compares it with what is there, so
@@ -11,8 +11,8 @@
 import { basename } from "node:path";
 import { rollup } from "../rollup.ts";
 
-const PAGE = "cluster/observer/page";
-const TARGET = "cluster/observer/gen/assets.ts";
+const PAGE = "src/observer/page";
+const TARGET = "src/observer/gen/assets.ts";
 const ENTRY = "main.js";
 /** The style sheets, in the order of the cascade. */
 const STYLES = [

@@ -8,7 +8,7 @@
  */
 
 import { chromium, type Page } from "playwright-core";
-import { ASSETS } from "../../cluster/observer/gen/assets.ts";
+import { ASSETS } from "../../src/observer/gen/assets.ts";
 import { chromiumArgs, findChromium } from "../../tests/browser/chromium.ts";
 import { sampleStates } from "../../tests/browser/sample.ts";
 import { SAMPLE_ROUTES, SAMPLE_STORE } from "../../tests/browser/sample_order.ts";

@@ -15,8 +15,8 @@ import { fileURLToPath } from "node:url";
 import { rollup } from "../rollup.ts";
 
 const ROOT = new URL("../../", import.meta.url);
-const ENTRY = "src/durable/store/sqlite/worker/main.ts";
-const TARGET = "src/durable/store/sqlite/gen/program.ts";
+const ENTRY = "src/store/sqlite/worker/main.ts";
+const TARGET = "src/store/sqlite/gen/program.ts";
 
 const COMMENT_LINES = /^ *(?:\/\*\*[^]*?\*\/|\/\/.*)\n/gm;
 

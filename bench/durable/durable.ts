@@ -14,7 +14,7 @@ import {
   type Statement,
   STATEMENT_NUMBERS,
   STATEMENTS,
-} from "../../src/durable/store/sqlite/statements.ts";
+} from "../../src/store/sqlite/statements.ts";
 import { compare, expectHandled, isSmoke, times } from "../support/compare.ts";
 import { summarize } from "../support/summary.ts";
 

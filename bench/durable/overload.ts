@@ -11,7 +11,7 @@ import { ask, type MessageError, systemClock } from "@cinema/cinema";
 import { DurableMethodActor, Entities, entity, workflow } from "@cinema/cinema/durable";
 import { freePort, PostgresServer } from "../../.tools/postgres/server.ts";
 import { Relay } from "../../.tools/postgres/relay.ts";
-import { STATEMENTS_MAX } from "../../src/durable/store/postgres/statement_runner.ts";
+import { STATEMENTS_MAX } from "../../src/store/postgres/statement_runner.ts";
 
 /** At 1.2 times the capacity, the wait reaches the timeout after 25 s. */
 const LOAD_MS = 40_000;

@@ -8,14 +8,14 @@
 import { DatabaseSync } from "node:sqlite";
 import { ActorSystem, type Clock, type ClockTimer, systemClock } from "@cinema/cinema";
 import { Entities, SqliteStore, type Workflow, workflow, type WorkflowCode } from "@cinema/cinema/durable";
-import { migrationFrom } from "../../src/durable/store/sqlite/formats.ts";
+import { migrationFrom } from "../../src/store/sqlite/formats.ts";
 import {
   CONNECTION_PRAGMAS,
   type Statement,
   STATEMENT_NUMBERS,
   STATEMENTS,
-} from "../../src/durable/store/sqlite/statements.ts";
-import { type Prepared, prepareRows } from "../../src/durable/store/sqlite/worker/pages.ts";
+} from "../../src/store/sqlite/statements.ts";
+import { type Prepared, prepareRows } from "../../src/store/sqlite/worker/pages.ts";
 import { compare, expectHandled, isSmoke, times } from "../support/compare.ts";
 import { median } from "../support/median.ts";
 import { summarize } from "../support/summary.ts";

@@ -10,7 +10,7 @@ import { Entities, workflow } from "@cinema/cinema/durable";
 import { observer } from "@cinema/cinema/observer";
 import { delay } from "@std/async";
 import { durableStoresOf } from "../../src/durable/spi.ts";
-import { shardOf } from "../../src/durable/store/shard_of.ts";
+import { shardOf } from "../../src/store/shard_of.ts";
 import { linesOf } from "../peers/lines.ts";
 
 const SHARDS = 64;

@@ -9,7 +9,7 @@ import { PRESETS } from "../../cluster/membership/config.ts";
 import type { MemberRecord } from "../../cluster/membership/member.ts";
 import { type Body, clusterTag } from "../../cluster/membership/messages.ts";
 import { ClusterCodec, type ClusterMessage } from "../../cluster/wire/cluster_codec.ts";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 
 const NAME = "bench";
 

@@ -8,7 +8,7 @@
 import type { NodeStateMachine } from "../../cluster/node/core.ts";
 import type { Location } from "../../cluster/directory/entry.ts";
 import { ClusterCodec, type ClusterMessage } from "../../cluster/wire/cluster_codec.ts";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 import { askFor, coreOf, encode, fetchAll, sent } from "./cluster_cores.ts";
 import { compare, expectHandled, times } from "../support/compare.ts";
 

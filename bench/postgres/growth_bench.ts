@@ -9,7 +9,7 @@ import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, MemoryStore, PostgresStore } from "@cinema/cinema/durable";
 import { compare, expectHandled } from "../support/compare.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { postgresJs } from "../../tests/postgres/clients.ts";
 import { Counter, Counters } from "../../tests/postgres/counters.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";

@@ -9,8 +9,8 @@
 
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, type ListOptions, PostgresStore, SqliteStore, type Store, workflow } from "@cinema/cinema/durable";
-import { tagHash } from "../../src/durable/store/postgres/schema/sql.ts";
-import { tagOf } from "../../src/durable/workflow/index/run_row.ts";
+import { tagHash } from "../../src/store/postgres/schema/sql.ts";
+import { tagOf } from "../../src/workflow/index/run_row.ts";
 import { interceptedStore } from "../../src/testing/intercepted_store.ts";
 import { runInFile } from "../../tests/src/durable/sqlite_file.ts";
 import { postgresJs } from "../../tests/postgres/clients.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { backoffMs, type Random } from "../../src/spi.ts";
+import { backoffMs, type Random } from "../../src/actor/spi.ts";
 import {
   CANDIDATE_MS,
   CANDIDATES_MAX,

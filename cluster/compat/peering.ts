@@ -4,7 +4,7 @@
  */
 
 import { type RemoteClient, WireError } from "../../remote/mod.ts";
-import { textOf } from "../../src/spi.ts";
+import { textOf } from "../../src/actor/spi.ts";
 import { formatAddress } from "../node/format_address.ts";
 import type { Location } from "../directory/entry.ts";
 import type { ClusterEvent, ClusterMember } from "../node/events.ts";

@@ -6,7 +6,7 @@
  * @module
  */
 
-import type { Random } from "../../src/spi.ts";
+import type { Random } from "../../src/actor/spi.ts";
 import { parseAddress } from "../../remote/spi.ts";
 import type { CompatGossip, CompatStatus, NodeInfo } from "./cluster_frame.ts";
 import { Contacts } from "./contacts.ts";

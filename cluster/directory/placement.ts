@@ -3,7 +3,7 @@
  * @module
  */
 
-import { rendezvous } from "../../src/spi.ts";
+import { rendezvous } from "../../src/actor/spi.ts";
 import type { Location } from "./entry.ts";
 
 /** The host of a key; the same on every node. When a host comes or goes, only the keys that it gains or had move. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { partitionPoint } from "../../src/spi.ts";
+import { partitionPoint } from "../../src/actor/spi.ts";
 import type { DirectoryChange, DirectoryPage, DirectoryRequest, Location } from "./entry.ts";
 import { HEARD_REMOVALS_MAX, PAGE_MAX } from "./limits.ts";
 

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { NodeStatus } from "../../src/spi.ts";
+import type { NodeStatus } from "../../src/actor/spi.ts";
 /** All statuses. At the same incarnation, a later one overrides an earlier one. */
 export const STATUSES: readonly NodeStatus[] = ["up", "suspect", "down", "left"];
 

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { fnv1a, type Random } from "../../src/spi.ts";
+import { fnv1a, type Random } from "../../src/actor/spi.ts";
 import { isAlive, type MemberRecord } from "./member.ts";
 
 /** Details of a member that is down or has left. */

@@ -4,7 +4,7 @@
  */
 
 import { CinemaError, MessageError } from "../../mod.ts";
-import { brand } from "../../src/spi.ts";
+import { brand } from "../../src/actor/spi.ts";
 
 /**
  * Thrown when this node knows no actor of the target's name. No handler has seen the message. A new name takes up to

@@ -4,7 +4,7 @@
  */
 
 import { Channel, type Dialled, isPortClosed } from "../../remote/spi.ts";
-import type { Clock } from "../../src/spi.ts";
+import type { Clock } from "../../src/actor/spi.ts";
 import type { GossipChannel, GossipEvents, GossipNetwork } from "./gossip_connections.ts";
 
 /** Connects to an address and performs the handshake. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { onAbort } from "../../src/spi.ts";
+import { onAbort } from "../../src/actor/spi.ts";
 
 interface Waiter<T> extends PromiseWithResolvers<T> {
   readonly count: number;

@@ -5,7 +5,7 @@
  */
 
 import type { StopReason } from "../../mod.ts";
-import { queueRealMicrotask, type RemoteWatch } from "../../src/spi.ts";
+import { queueRealMicrotask, type RemoteWatch } from "../../src/actor/spi.ts";
 import { isSameActor, type Location } from "../directory/entry.ts";
 import type { WatchTarget } from "./watch_targets.ts";
 

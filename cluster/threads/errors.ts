@@ -3,7 +3,7 @@
  * @module
  */
 
-import { brand, CinemaError } from "../../src/spi.ts";
+import { brand, CinemaError } from "../../src/actor/spi.ts";
 
 /**
  * Why a thread failed:

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { systemClock } from "../../src/spi.ts";
+import { systemClock } from "../../src/actor/spi.ts";
 
 /** The length of the pause in microtasks. */
 const GATHER_MICROTASKS = 64;

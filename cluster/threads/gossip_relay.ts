@@ -4,7 +4,7 @@
  * @module
  */
 
-import { queueRealMicrotask } from "../../src/spi.ts";
+import { queueRealMicrotask } from "../../src/actor/spi.ts";
 import type { GossipChannel, GossipEvents, GossipNetwork, GossipPeer } from "../node/gossip_connections.ts";
 
 /** A packet on its way from one thread to another. */

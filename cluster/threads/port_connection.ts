@@ -6,7 +6,7 @@
 
 import type { Address } from "../../remote/mod.ts";
 import type { FrameConnection } from "../../remote/spi.ts";
-import { CinemaError } from "../../src/spi.ts";
+import { CinemaError } from "../../src/actor/spi.ts";
 import { GatherPause } from "./gather.ts";
 import { BUFFER_BYTES } from "./limits.ts";
 

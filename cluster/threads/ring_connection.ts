@@ -6,7 +6,7 @@
 
 import type { Address } from "../../remote/mod.ts";
 import { type FrameConnection, WORD_BYTES } from "../../remote/spi.ts";
-import { CinemaError, systemClock } from "../../src/spi.ts";
+import { CinemaError, systemClock } from "../../src/actor/spi.ts";
 import { GatherPause } from "./gather.ts";
 import { BYTES_PER_TURN, MAIN_BUFFER_BYTES, POLL_MS, READS_PER_TURN, SLEEPS_AFTER_POLL } from "./limits.ts";
 

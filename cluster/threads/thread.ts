@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Clock, type ClockTimer, queueRealMicrotask, textOf, writeLog } from "../../src/spi.ts";
+import { type Clock, type ClockTimer, queueRealMicrotask, textOf, writeLog } from "../../src/actor/spi.ts";
 import type { MemberRecord } from "../membership/member.ts";
 import type { Relayed, ThreadData, ToMain, ToThread } from "./control.ts";
 import { ThreadError, type ThreadErrorCode } from "./errors.ts";

@@ -8,7 +8,7 @@
 
 import { getHeapStatistics } from "node:v8";
 import { parentPort, resourceLimits, Worker, workerData } from "node:worker_threads";
-import { systemClock } from "../../src/spi.ts";
+import { systemClock } from "../../src/actor/spi.ts";
 import type { ThreadData, ToMain, ToThread } from "./control.ts";
 import { HEAP_CHECK_MS } from "./limits.ts";
 import { portsOf } from "./transport.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { ActorRef, AnyMessage } from "../../mod.ts";
-import { cellOf } from "../../src/spi.ts";
+import { cellOf } from "../../src/actor/spi.ts";
 import { codecsOfMethods, CodecTable, type MessageCodecs } from "../codec/protocol.ts";
 
 type Methods = ReadonlyMap<string, MessageCodecs>;

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { backoffMs, type Clock, type Random } from "../../src/spi.ts";
+import { backoffMs, type Clock, type Random } from "../../src/actor/spi.ts";
 import { ASK_TIMEOUT_MS, RECONNECT_MAX_MS, RECONNECT_MIN_MS } from "../limits.ts";
 
 /** While messages may wait, a pause between two attempts is at most this share of their waiting time. */

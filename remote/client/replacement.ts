@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Clock, ignore, waitAtMost } from "../../src/spi.ts";
+import { type Clock, ignore, waitAtMost } from "../../src/actor/spi.ts";
 import type { ClientWatches } from "../link/watches.ts";
 import { RENEWAL_MS } from "../limits.ts";
 import type { ClientLink } from "./client_link.ts";

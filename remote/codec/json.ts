@@ -20,7 +20,7 @@ import {
   typedArrayNamed,
   ValueError,
   valueOfText,
-} from "../../src/spi.ts";
+} from "../../src/actor/spi.ts";
 import type { Codec } from "./codec.ts";
 import type { OutgoingReferences } from "./references.ts";
 import { releaseBytes } from "../wire/buffer_pool.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { ignore, type LiveReader, type LiveWriter, ValueError } from "../../src/spi.ts";
+import { ignore, type LiveReader, type LiveWriter, ValueError } from "../../src/actor/spi.ts";
 import { RawWriter } from "../wire/raw_payload.ts";
 
 /** Why a stream with a reader is refused. */

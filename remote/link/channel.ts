@@ -4,7 +4,7 @@
  * @module
  */
 
-import { CinemaError, type Clock, currentInstrument } from "../../src/spi.ts";
+import { CinemaError, type Clock, currentInstrument } from "../../src/actor/spi.ts";
 import type { Connected, ServerPeer } from "./handshake.ts";
 import { CHANNEL_BYTES_MAX } from "../limits.ts";
 import { Link, type LinkSession } from "./link.ts";

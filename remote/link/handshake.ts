@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Random } from "../../src/spi.ts";
+import type { Random } from "../../src/actor/spi.ts";
 import { HandshakeError } from "../errors.ts";
 import type { KeyRing } from "../transport/keys.ts";
 import { HANDSHAKE_FRAME_BYTES_MAX } from "../limits.ts";

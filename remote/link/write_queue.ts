@@ -3,7 +3,7 @@
  * @module
  */
 
-import { queueRealMicrotask } from "../../src/spi.ts";
+import { queueRealMicrotask } from "../../src/actor/spi.ts";
 import type { FrameWriter } from "../wire/frame_writer.ts";
 import { joined } from "../wire/slab.ts";
 import type { FrameConnection } from "./link.ts";

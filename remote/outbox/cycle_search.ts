@@ -22,7 +22,7 @@ import {
   type TellOrigin,
   type Waiter,
   waitsOf,
-} from "../../src/spi.ts";
+} from "../../src/actor/spi.ts";
 import type { CycleProbe } from "../wire/cycle_probe.ts";
 
 /** How long an actor stands still before its first probe. The pause then doubles. */

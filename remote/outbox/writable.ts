@@ -4,7 +4,7 @@
  */
 
 import { type AnyMessage, MailboxClosedError, MailboxFullError, type SendResult } from "../../mod.ts";
-import { typeOf } from "../../src/spi.ts";
+import { typeOf } from "../../src/actor/spi.ts";
 import { refusedMessage } from "../faults.ts";
 import type { SendWindow } from "../wire/send_window.ts";
 import type { KeyedSendOptions, UnacknowledgedTell } from "./outgoing.ts";

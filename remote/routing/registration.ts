@@ -7,7 +7,7 @@
  */
 
 import type { ActorRef, AnyMessage } from "../../mod.ts";
-import { cellOf, currentSender, hasLivingWorkersOf, stopReasonOf } from "../../src/spi.ts";
+import { cellOf, currentSender, hasLivingWorkersOf, stopReasonOf } from "../../src/actor/spi.ts";
 
 /** The arguments of one call of `register`, on a server or a node, and the instance that has made the call. */
 export class Registration<P extends object = object> {

@@ -7,7 +7,7 @@
  * @module
  */
 
-import type { OpenAsk } from "../../src/spi.ts";
+import type { OpenAsk } from "../../src/actor/spi.ts";
 
 /** The open asks that one connection has sent to one address, and that no other message of their node has followed. */
 interface AskRun {

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { Queue } from "../../src/spi.ts";
+import { Queue } from "../../src/actor/spi.ts";
 import { unreadBytesMax } from "../limits.ts";
 import { borrowBytes, releaseBytes } from "../wire/buffer_pool.ts";
 import type { Fault } from "../wire/envelope.ts";

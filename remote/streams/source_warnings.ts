@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Clock, framesOf, isMachineTime, realSetImmediate, warnOnce } from "../../src/spi.ts";
+import { type Clock, framesOf, isMachineTime, realSetImmediate, warnOnce } from "../../src/actor/spi.ts";
 import type { LossReporter } from "../loss_reporter.ts";
 
 /** How long a source may be read without a turn of the event loop. A node that blocks longer may be declared down. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Reports, textOf } from "../../src/spi.ts";
+import { type Reports, textOf } from "../../src/actor/spi.ts";
 import type { Address } from "./transport.ts";
 
 /** Logs a failed accept, or counts it as a repeat, because the listener retries many times a second. */

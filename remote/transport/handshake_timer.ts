@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Clock, ClockTimer } from "../../src/spi.ts";
+import type { Clock, ClockTimer } from "../../src/actor/spi.ts";
 
 /** A handshake with a key, or with TLS, needs up to about ten turns of the event loop. */
 const STEPS = 16;

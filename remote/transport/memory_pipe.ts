@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Clock, ClockTimer, Random } from "../../src/spi.ts";
+import type { Clock, ClockTimer, Random } from "../../src/actor/spi.ts";
 import { joined } from "../wire/slab.ts";
 
 /** The faults that a `MemoryNetwork` injects. All are off by default. */

@@ -5,7 +5,7 @@
 
 import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
-import { type ClockTimer, systemClock } from "../../src/spi.ts";
+import { type ClockTimer, systemClock } from "../../src/actor/spi.ts";
 import { SocketConnection } from "./node_tcp.ts";
 import type { Address, Connection } from "./transport.ts";
 

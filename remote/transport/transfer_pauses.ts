@@ -6,7 +6,7 @@
  * @module
  */
 
-import { systemClock, untilSocketPoll } from "../../src/spi.ts";
+import { systemClock, untilSocketPoll } from "../../src/actor/spi.ts";
 
 /** A smaller read or write is no part of a transfer, and never waits. */
 const TRANSFER_BYTES_MIN = 16 * 1024;

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { keepStart } from "../../src/spi.ts";
+import { keepStart } from "../../src/actor/spi.ts";
 import type { Address } from "./transport.ts";
 
 const PORT_MAX = 65_535;

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Random, toHex } from "../../src/spi.ts";
+import { type Random, toHex } from "../../src/actor/spi.ts";
 
 /** The invisible character avoids clashes with users' names. */
 const PREFIX = "\u2063#";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { brand, CinemaError } from "../../src/spi.ts";
+import { brand, CinemaError } from "../../src/actor/spi.ts";
 import { withoutTokens } from "./tokens.ts";
 
 /** Why a frame was rejected: it exceeds the size limit, or its content is invalid. */

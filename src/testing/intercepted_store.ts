@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { Batch } from "../durable/store/batch.ts";
-import { type Backend, backendOf, type Commit, type Store } from "../durable/store/store.ts";
+import type { Batch } from "../store/batch.ts";
+import { type Backend, backendOf, type Commit, type Store } from "../store/store.ts";
 
 /** Decides whether and when the calls to a store are made. A call without an interceptor passes unchanged. */
 export interface Interceptor {

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { MemoryStore } from "../durable/store/memory/store.ts";
+import { MemoryStore } from "../store/memory/store.ts";
 import { checkNumber } from "../base/options/check_number.ts";
 import { refuseUnknown } from "../base/options/check_options.ts";
 import { play, type Story } from "./scenario_runner.ts";

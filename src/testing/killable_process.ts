@@ -4,8 +4,8 @@
  */
 
 import type { Clock, ClockTimer } from "../base/clock.ts";
-import type { Batch } from "../durable/store/batch.ts";
-import type { Store } from "../durable/store/store.ts";
+import type { Batch } from "../store/batch.ts";
+import type { Store } from "../store/store.ts";
 import { drivingClocks } from "../base/waiting/virtual_time.ts";
 import { interceptedStore } from "./intercepted_store.ts";
 

@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { ActorWrites, Batch } from "../durable/store/batch.ts";
-import { AT_START } from "../durable/store/turn.ts";
+import type { ActorWrites, Batch } from "../store/batch.ts";
+import { AT_START } from "../store/turn.ts";
 
 /** A kill at each point of this many rounds would take eight million commits. A daily timer stays well below it. */
 const ROUNDS_MAX = 2_000;

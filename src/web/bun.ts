@@ -3,7 +3,7 @@
  * @module
  */
 
-import { refuseMisplaced } from "../spi.ts";
+import { refuseMisplaced } from "../actor/spi.ts";
 import { SUBPROTOCOL } from "./browser/wire.ts";
 import { refusal } from "./failure.ts";
 import type { Gateway } from "./gateway.ts";

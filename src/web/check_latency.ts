@@ -7,7 +7,7 @@
  * @module
  */
 
-import { type Clock, warn } from "../spi.ts";
+import { type Clock, warn } from "../actor/spi.ts";
 import { HELLO_MS } from "./limits.ts";
 
 /** The longest check that can be the first sign of a queue. A page that waits this long still has time for its call. */

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { TAGGED } from "../spi.ts";
+import { TAGGED } from "../actor/spi.ts";
 
 /** The subset of `string` that is needed to send a frame in parts. */
 export interface FrameText {

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { backgroundClock, ignore, refuseUnknown } from "../spi.ts";
+import { backgroundClock, ignore, refuseUnknown } from "../actor/spi.ts";
 import { SUBPROTOCOL } from "./browser/wire.ts";
 import type { Gateway } from "./gateway.ts";
 import { WAIT_MS } from "./limits.ts";

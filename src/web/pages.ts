@@ -5,7 +5,7 @@
  */
 
 import { type EventBatch, resetItem, textHash, withView } from "../durable/spi.ts";
-import { TAGGED, within } from "../spi.ts";
+import { TAGGED, within } from "../actor/spi.ts";
 import { PAGE_LENGTH } from "./limits.ts";
 import { errorOfUnreadable, type Receiver } from "./values.ts";
 

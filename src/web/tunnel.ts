@@ -5,7 +5,7 @@
  */
 
 import type { Relay } from "../durable/spi.ts";
-import type { Clock, ClockTimer } from "../spi.ts";
+import type { Clock, ClockTimer } from "../actor/spi.ts";
 import { CLOSING, FINAL, PARTIAL } from "./browser/tunnel_wire.ts";
 import { PART, RECEIPT } from "./browser/wire.ts";
 import { TUNNEL_BATCH_LENGTH, TUNNEL_BURST_MS, TUNNEL_LINGER_MS, TUNNEL_PART_LENGTH } from "./limits.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type ClockTimer, ignore } from "../spi.ts";
+import { type ClockTimer, ignore } from "../actor/spi.ts";
 import { TUNNEL_HEAD_BYTES_MAX, type TunnelOpened, type TunnelRequest } from "./browser/tunnel_wire.ts";
 import { BodyBudget, readBody } from "./body.ts";
 import type { Connections } from "./connections.ts";

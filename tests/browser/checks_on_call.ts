@@ -5,7 +5,7 @@
 
 import { assertEquals, assertFalse, assertMatch } from "@std/assert";
 import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
-import { Alarms, hostAlarms } from "../cluster/observer/alarms.ts";
+import { Alarms, hostAlarms } from "../src/observer/alarms.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import type { Check } from "./check.ts";
 import { checkLooksOnPhoneToo, confirm, enter, press, TOKEN } from "./operator_page.ts";

@@ -10,7 +10,7 @@ import type {
   StoredKinds,
   TroublesDocument,
   WorkflowDocument,
-} from "../../cluster/observer/stored/documents.ts";
+} from "../../src/observer/stored/documents.ts";
 
 const NOW = Date.UTC(2026, 10, 26, 3, 12, 40);
 const START = NOW - 412_000;

@@ -2,9 +2,9 @@
 
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { ClusterClient } from "../../cluster/mod.ts";
-import { observer, serveObserver } from "../../cluster/observer/mod.ts";
-import { startTelemetry } from "../../cluster/telemetry/mod.ts";
-import * as testing from "../../cluster/testing/mod.ts";
+import { observer, serveObserver } from "../../src/observer/mod.ts";
+import { startTelemetry } from "../../src/telemetry/mod.ts";
+import * as testing from "../../src/testing/mod.ts";
 import { Threads } from "../../cluster/threads/mod.ts";
 import {
   ActorSystem,

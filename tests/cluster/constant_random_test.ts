@@ -2,7 +2,7 @@
 
 import { assertEquals, assertNotEquals } from "@std/assert";
 import { ClusterNode } from "../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../src/testing/mod.ts";
 import { ActorSystem, ask, type Message, type MessagesOf, MethodActor } from "../../mod.ts";
 import { json, protocol } from "../../remote/mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../../src/durable/mod.ts";

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ClusterNode, JoinError } from "../../cluster/mod.ts";
-import { ClusterSimulator } from "../../cluster/testing/mod.ts";
+import { ClusterSimulator } from "../../src/testing/mod.ts";
 import { MemoryNetwork } from "../../remote/mod.ts";
 import { Cluster, membersOf } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";

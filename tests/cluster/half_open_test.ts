@@ -3,7 +3,7 @@
 
 import { assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
 import { ClusterClient, type ClusterEvent, ClusterNode, NoActorError, NodeDownError } from "../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../src/testing/mod.ts";
 import { Actor, ActorSystem, AskTimeoutError, type Context, type Terminated } from "../../mod.ts";
 import { ConnectionLostError } from "../../remote/mod.ts";
 import { isUp, membersOf } from "../support/cluster_nodes.ts";

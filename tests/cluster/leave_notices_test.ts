@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import {
   type ActorRef,
   ActorSystem,

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
 import { ClusterNode, JoinError, NoActorError } from "../../cluster/mod.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { ConnectionLostError } from "../../remote/mod.ts";
 import { Cluster, membersOf } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";

@@ -3,7 +3,7 @@
 import { assertEquals, assertLess } from "@std/assert";
 import { ANNOUNCED_NAMES_MAX } from "../../cluster/directory/limits.ts";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../src/testing/mod.ts";
 import { ActorSystem, ask, MethodActor } from "../../mod.ts";
 import { NoRouteError, protocol, type Transport } from "../../remote/mod.ts";
 import { inProcess } from "../../remote/transport/transport.ts";

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { type ActorRef, ActorSystem, ask, type ContextOf, MethodActor, pool, SupervisorStrategy } from "../../mod.ts";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { protocol } from "../../remote/mod.ts";
 import { test } from "../support/pure.ts";
 

@@ -4,7 +4,7 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { engineOf } from "../../cluster/node/cluster_node.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { type ActorRef, ActorSystem, ask, type MessagesOf, MethodActor } from "../../mod.ts";
 import { protocol } from "../../remote/mod.ts";
 import { Cluster } from "../support/cluster_nodes.ts";

@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ClusterClient, ClusterNode, NoActorError } from "../../cluster/mod.ts";
 import { engineOf } from "../../cluster/node/cluster_node.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import {
   type ActorRef,
   ActorSystem,

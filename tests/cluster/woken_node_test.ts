@@ -2,7 +2,7 @@
 
 import { assertEquals, assertLess } from "@std/assert";
 import { ClusterNode } from "../../cluster/mod.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { ActorSystem, ask, type ContextOf, MethodActor } from "../../mod.ts";
 import { Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
 import { recordLog } from "../support/recorded_log.ts";

@@ -2,7 +2,7 @@
 
 import { assertEquals, assertGreater } from "@std/assert";
 import { MemoryStore } from "../../src/durable/mod.ts";
-import { Jobs, SHARDS, upTo, Workers } from "../src/durable/sharding/simulated_workers.ts";
+import { Jobs, SHARDS, upTo, Workers } from "../src/sharding/simulated_workers.ts";
 import { needs } from "../support/permissions.ts";
 import { blockOf, recipeTest } from "./recipes.ts";
 

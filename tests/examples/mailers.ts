@@ -2,7 +2,7 @@
 
 import { assertStringIncludes } from "@std/assert";
 import { ClusterNode } from "../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../src/testing/mod.ts";
 import { ActorSystem, MethodActor, SupervisorStrategy } from "../../mod.ts";
 import { Entities, entity } from "../../src/durable/mod.ts";
 import { recordLog } from "../support/recorded_log.ts";

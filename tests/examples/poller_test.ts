@@ -5,7 +5,7 @@ import { snippetsOf } from "../../.tools/gate/snippets.ts";
 import { readText } from "../../.tools/lint/source_tree.ts";
 import { ActorSystem, ask, Rejection } from "../../mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../../src/durable/mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/spi.ts";
 import { needs } from "../support/permissions.ts";
 import { edited } from "./edited.ts";
 import { blockOf, type RecipeContext, recipeTest, type Untyped } from "./recipes.ts";

@@ -3,7 +3,7 @@
 import { EventEmitter, once } from "node:events";
 import { assertEquals, assertGreater, assertLessOrEqual, assertRejects, assertStringIncludes } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { ActorSystem, ask, type ContextOf, MethodActor, SupervisorStrategy } from "../../mod.ts";
 import { protocol, RemoteClient, RemoteServer, type Transport } from "../../remote/mod.ts";
 import { Entities, entity } from "../../src/durable/mod.ts";

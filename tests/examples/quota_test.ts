@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertLess, assertLessOrEqual, assertRejects } from "@std/assert";
 import { ClusterNode } from "../../cluster/mod.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { hostQuotas, takeQuota } from "../../examples/quota/quota.ts";
 import { ActorSystem, Rejection } from "../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../src/durable/mod.ts";

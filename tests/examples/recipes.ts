@@ -7,7 +7,7 @@
 import { assert } from "@std/assert";
 import * as core from "../../mod.ts";
 import * as durable from "../../src/durable/mod.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import { ManualClock } from "../../src/testing/spi.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { edited } from "./edited.ts";
 

@@ -10,7 +10,7 @@ import { recipeTest } from "./recipes.ts";
 needs("read", "write");
 
 recipeTest("the example of export() has written the whole file when it syncs", async ({ run }) => {
-  const path = "src/durable/store/sqlite/store.ts";
+  const path = "src/store/sqlite/store.ts";
   const { code } = snippetsOf({ path, text: await readText(path) }).find(({ code }) => code.includes("gzipped"))!;
   const folder = await Deno.makeTempDir();
   try {

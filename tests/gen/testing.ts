@@ -2,6 +2,13 @@
 
 await import("../support/quiet.ts");
 await import("../src/testing/check_histories_test.ts");
+await import("../src/testing/cluster/invariant_checker_test.ts");
+await import("../src/testing/cluster/network_test.ts");
+await import("../src/testing/cluster/simulation_test.ts");
+await import("../src/testing/cluster/simulator_test.ts");
+await import("../src/testing/cluster/slow_hosts_test.ts");
+await import("../src/testing/cluster/trace_test.ts");
+await import("../src/testing/cluster/views_test.ts");
 await import("../src/testing/given_test.ts");
 await import("../src/testing/kill_everywhere_test.ts");
 await import("../src/testing/probe_test.ts");

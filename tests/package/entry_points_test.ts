@@ -57,7 +57,7 @@ for (const entry of [".", "./remote", "./cluster", "./telemetry", "./threads", "
 for (const entry of ["./durable", "./web"]) {
   Deno.test(`the entry point "${entry}" loads neither the cluster nor the PostgreSQL client`, async () => {
     const loaded = await loadedBy(entry);
-    assert(loaded.includes("src/durable/store/sqlite/store.ts"));
+    assert(loaded.includes("src/store/sqlite/store.ts"));
     assertEquals(loaded.filter((path) => /^(?:cluster\/|remote\/|postgres$|protobufjs)/.test(path)), []);
   });
 }

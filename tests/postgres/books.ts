@@ -2,7 +2,7 @@
 
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, type Store } from "@cinema/cinema/durable";
-import { type Code, type Job, Jobs } from "../src/durable/workflow/jobs.ts";
+import { type Code, type Job, Jobs } from "../src/workflow/jobs.ts";
 import { until } from "../support/patience.ts";
 import { inStore, serverUrl, type Trial } from "./clients.ts";
 import { type Drivers, driversFor } from "./databases.ts";

@@ -3,7 +3,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
-import { connectTo } from "../../cluster/replica/database_url.ts";
+import { connectTo } from "../../src/entities/replica/database_url.ts";
 import { certificateTable, opensslTest } from "../security/certificate_table.ts";
 import { until } from "../support/patience.ts";
 import { recordLog } from "../support/recorded_log.ts";

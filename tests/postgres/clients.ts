@@ -8,7 +8,7 @@
 import pg from "pg";
 import postgres from "postgres";
 import { PostgresStore, type PostgresStoreOptions } from "@cinema/cinema/durable";
-import type { SharedStore } from "../../src/durable/store/shared_store.ts";
+import type { SharedStore } from "../../src/store/shared_store.ts";
 import { sharedStoreOf } from "../src/durable/engines.ts";
 
 /** A client of a program, which ends with the test. */

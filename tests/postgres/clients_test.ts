@@ -6,7 +6,7 @@ import type pg from "pg";
 import type postgres from "postgres";
 import postgres3 from "postgres-3";
 import { type PostgresJsClient, PostgresStore } from "@cinema/cinema/durable";
-import { PgClient } from "../../src/durable/store/postgres/pg_client.ts";
+import { PgClient } from "../../src/store/postgres/pg_client.ts";
 import { batch, event, state, turn, Writer } from "../src/durable/engines.ts";
 import { inStore, newSchema, pgPool, postgresJs, serverUrl, type TestClient } from "./clients.ts";
 import { engineIn } from "./engine_in.ts";

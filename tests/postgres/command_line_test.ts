@@ -14,8 +14,8 @@ import {
   ok,
   tempFolder,
   withEnv,
-} from "../cluster/cli/support.ts";
-import { assertRetires } from "../cluster/cli/retired_kind.ts";
+} from "../src/cli/support.ts";
+import { assertRetires } from "../src/cli/retired_kind.ts";
 import { until } from "../support/patience.ts";
 import { inStore, newSchema, postgresJs, serverUrl } from "./clients.ts";
 

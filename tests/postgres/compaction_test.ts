@@ -3,8 +3,8 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, workflow } from "@cinema/cinema/durable";
-import { COMPACTION_RULES } from "../src/durable/store/compaction_rules.ts";
-import { ENDED_STEPS_RULES } from "../src/durable/store/ended_steps_rules.ts";
+import { COMPACTION_RULES } from "../src/store/compaction_rules.ts";
+import { ENDED_STEPS_RULES } from "../src/store/ended_steps_rules.ts";
 import { until } from "../support/patience.ts";
 import { CLIENTS, inStore, newDatabase, postgresJs } from "./clients.ts";
 

@@ -2,8 +2,8 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
-import type { SharedStore } from "../../src/durable/store/shared_store.ts";
-import type { Claim, ShardStore } from "../../src/durable/store/store.ts";
+import type { SharedStore } from "../../src/store/shared_store.ts";
+import type { Claim, ShardStore } from "../../src/store/store.ts";
 import { add, Kept, live } from "../src/durable/accounts.ts";
 import { batch, state, turn } from "../src/durable/engines.ts";
 import { CLIENTS, inStore, isLong, serverUrl } from "./clients.ts";

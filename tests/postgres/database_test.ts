@@ -2,11 +2,11 @@
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { Clock } from "../../src/base/clock.ts";
-import type { AnyPostgresClient, Parameter, PostgresRow } from "../../src/durable/store/postgres/client.ts";
-import { StatementRunner } from "../../src/durable/store/postgres/statement_runner.ts";
-import { PostgresEngine } from "../../src/durable/store/postgres/engine.ts";
-import { Pool } from "../../src/durable/store/postgres/pool.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import type { AnyPostgresClient, Parameter, PostgresRow } from "../../src/store/postgres/client.ts";
+import { StatementRunner } from "../../src/store/postgres/statement_runner.ts";
+import { PostgresEngine } from "../../src/store/postgres/engine.ts";
+import { Pool } from "../../src/store/postgres/pool.ts";
+import { ManualClock } from "../../src/testing/spi.ts";
 import { batch, state, turn } from "../src/durable/engines.ts";
 
 type Run = (text: string, parameters: readonly Parameter[]) => Promise<readonly PostgresRow[]>;

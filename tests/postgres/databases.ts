@@ -10,7 +10,7 @@ import { Kysely, PostgresDialect, sql as raw } from "kysely";
 import pg from "pg";
 import postgres from "postgres";
 import type { Database } from "@cinema/cinema/durable";
-import { systemClock, waitAtMost } from "../../src/spi.ts";
+import { systemClock, waitAtMost } from "../../src/actor/spi.ts";
 
 /** A database, and how a step runs SQL in its transactions. */
 export interface Driver<Tx = unknown> {

@@ -3,8 +3,8 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, systemClock } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
-import { shardOf } from "../../src/durable/store/shard_of.ts";
-import type { Turn } from "../../src/durable/store/turn.ts";
+import { shardOf } from "../../src/store/shard_of.ts";
+import type { Turn } from "../../src/store/turn.ts";
 import { add, Balance, Kept, live } from "../src/durable/accounts.ts";
 import { batch, sharedStoreOf, turn } from "../src/durable/engines.ts";
 import { note, Scripted, Scripts } from "../src/durable/scripted.ts";

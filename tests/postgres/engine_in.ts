@@ -1,6 +1,6 @@
 import { assert } from "@std/assert";
-import type { SharedStore } from "../../src/durable/store/shared_store.ts";
-import type { Claim, ExclusiveStore } from "../../src/durable/store/store.ts";
+import type { SharedStore } from "../../src/store/shared_store.ts";
+import type { Claim, ExclusiveStore } from "../../src/store/store.ts";
 
 /** One shard as a store of its own. */
 export function engineIn(store: SharedStore): ExclusiveStore {

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { Actor, ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, workflow } from "@cinema/cinema/durable";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 import { gateway } from "../../src/web/mod.ts";
 import { inStore } from "./clients.ts";
 import { HANG_MS } from "../support/patience.ts";

@@ -3,7 +3,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { MessageError, systemClock } from "@cinema/cinema";
 import { NotStoredError, PostgresStore, type StoreError } from "@cinema/cinema/durable";
-import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../src/testing/spi.ts";
 import { add, Kept, live, Plain } from "../src/durable/accounts.ts";
 import { FaultyStore } from "../src/durable/faulty_store.ts";
 import { GUARANTEES } from "../src/durable/guarantees.ts";

@@ -3,9 +3,9 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import { PostgresStore, SqliteStore, StoreError } from "@cinema/cinema/durable";
-import type { PostgresJsClient } from "../../src/durable/store/postgres/client.ts";
+import type { PostgresJsClient } from "../../src/store/postgres/client.ts";
 import { add, Kept, live, Plain } from "../src/durable/accounts.ts";
-import { assertMergesReleases, assertRefusesDamage, formsOfSample } from "../src/durable/store/exports.ts";
+import { assertMergesReleases, assertRefusesDamage, formsOfSample } from "../src/store/exports.ts";
 import { inFolder } from "../support/folder.ts";
 import { inStore } from "./clients.ts";
 

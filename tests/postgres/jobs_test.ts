@@ -3,15 +3,15 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, type StepDefaults } from "@cinema/cinema/durable";
-import { assertBadJobsAreRefused, assertJobsImport, exportOfJobs } from "../src/durable/queue/exported_jobs.ts";
-import { assertAheadContinues } from "../src/durable/workflow/fixtures/ahead.ts";
-import { assertConcurrencyContinues } from "../src/durable/workflow/fixtures/concurrency.ts";
-import { assertLentJobContinues } from "../src/durable/workflow/fixtures/loan.ts";
-import { assertOldJobsContinue, readOldJobs } from "../src/durable/workflow/fixtures/old_jobs.ts";
-import { assertPausedQueueContinues } from "../src/durable/workflow/fixtures/paused_queue.ts";
-import { assertQueueOverridesContinue } from "../src/durable/workflow/fixtures/queue_overrides.ts";
-import { assertStandstillContinues } from "../src/durable/workflow/fixtures/standstill.ts";
-import { hang, Jobs } from "../src/durable/workflow/jobs.ts";
+import { assertBadJobsAreRefused, assertJobsImport, exportOfJobs } from "../src/workflow/queue/exported_jobs.ts";
+import { assertAheadContinues } from "../src/workflow/fixtures/ahead.ts";
+import { assertConcurrencyContinues } from "../src/workflow/fixtures/concurrency.ts";
+import { assertLentJobContinues } from "../src/workflow/fixtures/loan.ts";
+import { assertOldJobsContinue, readOldJobs } from "../src/workflow/fixtures/old_jobs.ts";
+import { assertPausedQueueContinues } from "../src/workflow/fixtures/paused_queue.ts";
+import { assertQueueOverridesContinue } from "../src/workflow/fixtures/queue_overrides.ts";
+import { assertStandstillContinues } from "../src/workflow/fixtures/standstill.ts";
+import { hang, Jobs } from "../src/workflow/jobs.ts";
 import { resultOf, withBooks } from "./books.ts";
 import { inStore } from "./clients.ts";
 

@@ -5,7 +5,7 @@ import postgres from "postgres";
 import { Entities, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { databaseSnippetsOf } from "../../.tools/gate/snippets.ts";
 import { readSources, readText } from "../../.tools/lint/source_tree.ts";
-import { cinema, ok } from "../cluster/cli/support.ts";
+import { cinema, ok } from "../src/cli/support.ts";
 import { sharedStoreOf } from "../src/durable/engines.ts";
 import { until } from "../support/patience.ts";
 import { newDatabase } from "./clients.ts";

@@ -1,8 +1,8 @@
 // What the observer shows and does only on PostgreSQL.
 
 import { assertEquals, assertMatch } from "@std/assert";
-import { observer } from "../../cluster/observer/mod.ts";
-import { client, TOKEN } from "../cluster/observer/client.ts";
+import { observer } from "../../src/observer/mod.ts";
+import { client, TOKEN } from "../src/observer/client.ts";
 import { until } from "../support/patience.ts";
 import { isLong } from "./clients.ts";
 import { Echoes, Logs, Shop } from "./inbox_shop.ts";

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { PAGE_LENGTH } from "../../src/durable/common/limits.ts";
 import { batch, event } from "../src/durable/engines.ts";
-import { rowsTurn } from "../src/durable/store/row_rules.ts";
+import { rowsTurn } from "../src/store/row_rules.ts";
 import { CLIENTS, inStore, postgresJs, serverUrl } from "./clients.ts";
 import { behindPgBouncer, hasPgBouncer } from "./pgbouncer.ts";
 

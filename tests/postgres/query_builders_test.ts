@@ -10,7 +10,7 @@ import knexOf, { type Knex } from "knex";
 import { type Kysely, sql as raw } from "kysely";
 import type { Database } from "@cinema/cinema/durable";
 import { ignore } from "../../src/base/waiting/ignore.ts";
-import type { Code } from "../src/durable/workflow/jobs.ts";
+import type { Code } from "../src/workflow/jobs.ts";
 import { until } from "../support/patience.ts";
 import { type Books, errorOf, hosting, resultOf, withBooks } from "./books.ts";
 import { serverUrl } from "./clients.ts";

@@ -3,8 +3,8 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, AskTimeoutError } from "@cinema/cinema";
 import { Caller, Entities, workflow } from "@cinema/cinema/durable";
-import { cinema, ok } from "../cluster/cli/support.ts";
-import { assertRerunsContinue } from "../src/durable/workflow/fixtures/reruns.ts";
+import { cinema, ok } from "../src/cli/support.ts";
+import { assertRerunsContinue } from "../src/workflow/fixtures/reruns.ts";
 import { inStore, serverUrl } from "./clients.ts";
 
 const Posts = workflow("post", (n: number, { step }) => step("publish", () => n));

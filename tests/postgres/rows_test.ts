@@ -2,10 +2,10 @@
 
 import { assertEquals } from "@std/assert";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../src/durable/common/limits.ts";
-import { AFTER_ALL_KEYS, encodeKey } from "../../src/durable/store/row_keys.ts";
+import { AFTER_ALL_KEYS, encodeKey } from "../../src/store/row_keys.ts";
 import { turn, Writer } from "../src/durable/engines.ts";
-import { assertKeepsRows } from "../src/durable/store/exports.ts";
-import { rowsTurn } from "../src/durable/store/row_rules.ts";
+import { assertKeepsRows } from "../src/store/exports.ts";
+import { rowsTurn } from "../src/store/row_rules.ts";
 import { inStore } from "./clients.ts";
 import { engineIn } from "./engine_in.ts";
 

@@ -1,10 +1,10 @@
 // How the store treats large statements on a slow link, and on one that only looks slow, in virtual time.
 
 import { assertEquals, assertLess } from "@std/assert";
-import type { AnyPostgresClient, Parameter, PostgresRow } from "../../src/durable/store/postgres/client.ts";
-import { RequestBatcher } from "../../src/durable/store/postgres/requests.ts";
-import { StatementRunner } from "../../src/durable/store/postgres/statement_runner.ts";
-import { ManualClock } from "../../src/testing/mod.ts";
+import type { AnyPostgresClient, Parameter, PostgresRow } from "../../src/store/postgres/client.ts";
+import { RequestBatcher } from "../../src/store/postgres/requests.ts";
+import { StatementRunner } from "../../src/store/postgres/statement_runner.ts";
+import { ManualClock } from "../../src/testing/spi.ts";
 import { recordLog } from "../support/recorded_log.ts";
 
 const VALUE = "x".repeat(100_000);

@@ -4,8 +4,8 @@ import { assertEquals } from "@std/assert";
 import type postgres from "postgres";
 import { LEASE_MS } from "../../src/durable/common/limits.ts";
 import { batch, state, turn } from "../src/durable/engines.ts";
-import { SHARED_RULES } from "../src/durable/store/shared_store_rules.ts";
-import { STORE_RULES } from "../src/durable/store/store_rules.ts";
+import { SHARED_RULES } from "../src/store/shared_store_rules.ts";
+import { STORE_RULES } from "../src/store/store_rules.ts";
 import { CLIENTS, inStore, isLong, type Trial } from "./clients.ts";
 import { engineIn } from "./engine_in.ts";
 

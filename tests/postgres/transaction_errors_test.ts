@@ -3,7 +3,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import type { Database } from "@cinema/cinema/durable";
 import { ignore } from "../../src/base/waiting/ignore.ts";
-import type { Code } from "../src/durable/workflow/jobs.ts";
+import type { Code } from "../src/workflow/jobs.ts";
 import { errorOf, hosting, resultOf, withBooks } from "./books.ts";
 
 Deno.test("A serialization failure uses up no try, even if the step catches it", () =>

@@ -6,7 +6,7 @@ import { Rejection } from "@cinema/cinema";
 import { type Database, SqliteStore } from "@cinema/cinema/durable";
 import { ignore } from "../../src/base/waiting/ignore.ts";
 import { AuditedStore, killEverywhere } from "../support/audited.ts";
-import { type Code, Jobs } from "../src/durable/workflow/jobs.ts";
+import { type Code, Jobs } from "../src/workflow/jobs.ts";
 import { until } from "../support/patience.ts";
 import { errorOf, hosting, resultOf, withBooks } from "./books.ts";
 import { inStore, isLong, newDatabase, serverUrl } from "./clients.ts";

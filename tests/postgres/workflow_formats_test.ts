@@ -1,7 +1,7 @@
 // Workflows that released commits have stored continue in every phase.
 
-import { assertContinues, FORMATS } from "../src/durable/workflow/fixtures/continued.ts";
-import { assertStrictContinues } from "../src/durable/workflow/fixtures/strict_continued.ts";
+import { assertContinues, FORMATS } from "../src/workflow/fixtures/continued.ts";
+import { assertStrictContinues } from "../src/workflow/fixtures/strict_continued.ts";
 import { inStore } from "./clients.ts";
 
 for (const format of FORMATS) {

@@ -1,7 +1,7 @@
 // Processes that use a store are killed at any moment, also while it is copied and compacted.
 
 import { assert } from "@std/assert";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 import { outliveDeadlyTimer } from "../support/deadly_timer.ts";
 import { inFolder } from "../support/folder.ts";
 import { payUnderKills } from "../support/payments_kills.ts";

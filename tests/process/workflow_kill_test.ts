@@ -1,4 +1,4 @@
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 import { orderUnderKills } from "../support/orders_kills.ts";
 import { needs } from "../support/permissions.ts";
 

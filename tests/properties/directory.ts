@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { Directory } from "../../cluster/directory/directory.ts";
 import type { AppliedChange, DirectoryPage, Location } from "../../cluster/directory/entry.ts";
 import { OwnEntries } from "../../cluster/directory/own_entries.ts";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 import { knownLocations, ownLocations } from "../support/cluster_records.ts";
 import { type Property, property } from "./property.ts";
 

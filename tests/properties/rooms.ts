@@ -4,7 +4,7 @@
 import { assertEquals } from "@std/assert";
 import * as fc from "fast-check";
 import { DurableMethodActor, type Entities, entity } from "../../src/durable/mod.ts";
-import type { ManualClock } from "../../src/testing/mod.ts";
+import type { ManualClock } from "../../src/testing/spi.ts";
 import type { GatewayTools, GatewayUser, PresenceNotice, StandardSchema } from "../../src/web/mod.ts";
 import { HttpNetwork } from "../src/web/http_network.ts";
 import { Replicas } from "../src/web/replicas.ts";

@@ -16,10 +16,10 @@ import {
   workflow,
   type WorkflowContext,
 } from "../../src/durable/mod.ts";
-import { DORMANT_AFTER_MS } from "../../src/durable/sharding/limits.ts";
+import { DORMANT_AFTER_MS } from "../../src/sharding/limits.ts";
 import { distantStore, interceptedStore } from "../../src/testing/intercepted_store.ts";
-import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
-import { RestartingStore } from "../src/durable/sharding/restarting_store.ts";
+import { ManualClock, SeededRandom } from "../../src/testing/spi.ts";
+import { RestartingStore } from "../src/sharding/restarting_store.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { asyncProperty, type Property } from "./property.ts";
 

@@ -12,7 +12,7 @@ import {
   SupervisorStrategy,
 } from "../../mod.ts";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../remote/mod.ts";
 import "../support/dirty_buffers.ts";
 import { test } from "../support/pure.ts";

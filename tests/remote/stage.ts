@@ -2,7 +2,7 @@
 
 import { ActorSystem, type AnyMessage } from "../../mod.ts";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { type Protocol, RemoteClient, RemoteServer, type Transport } from "../../remote/mod.ts";
 
 type Sleep = (ms: number) => Promise<void>;

@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { ClusterNode } from "../../cluster/mod.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { ActorSystem, ask, LateReply, MethodActor, tell } from "../../mod.ts";
 import { MessageRouter, protocol, RemoteClient, RemoteServer } from "../../remote/mod.ts";
 import { Entities, entity } from "../../src/durable/mod.ts";

@@ -3,17 +3,17 @@
 
 import { ManualClock } from "../../src/testing/manual_clock.ts";
 import { collect, collectLater } from "../support/garbage.ts";
-import "../src/addr_test.ts";
-import "../src/errors/ask_timeout_error_test.ts";
-import "../src/clean_stop_test.ts";
-import "../src/delivery_guarantees_test.ts";
-import "../src/handler_timeout_test.ts";
-import "../src/idle_timeout_test.ts";
+import "../src/actor/addr_test.ts";
+import "../src/actor/errors/ask_timeout_error_test.ts";
+import "../src/actor/clean_stop_test.ts";
+import "../src/actor/delivery_guarantees_test.ts";
+import "../src/actor/handler_timeout_test.ts";
+import "../src/actor/idle_timeout_test.ts";
 import "../src/base/waiting/abort_listeners_test.ts";
-import "../src/late_reply_test.ts";
-import "../src/runtime/reply_stream_test.ts";
-import "../src/signal_listeners_test.ts";
-import "../src/timers_test.ts";
+import "../src/actor/late_reply_test.ts";
+import "../src/actor/runtime/reply_stream_test.ts";
+import "../src/actor/signal_listeners_test.ts";
+import "../src/actor/timers_test.ts";
 
 /** A test with thousands of steps would take minutes, so only its first ones get a collection. */
 const COLLECTIONS_MAX = 15;

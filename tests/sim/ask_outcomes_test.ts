@@ -6,7 +6,7 @@
 
 import { assertEquals } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../src/testing/mod.ts";
 import {
   type ActorRef,
   ActorSystem,
@@ -31,7 +31,7 @@ import {
   OwnerLostError,
   workflow,
 } from "../../src/durable/mod.ts";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 import { CallError } from "../../src/web/browser/mod.ts";
 import type { Gateway } from "../../src/web/mod.ts";
 import { openGateway, openPage, ORIGIN } from "../src/web/site.ts";

@@ -1,7 +1,7 @@
 // Programs of in-memory actors by key, through a close or a deployment of simulated replicas.
 
 import { assertEquals, assertLess } from "@std/assert";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import { ask, type ContextOf, MethodActor, tell } from "../../mod.ts";
 import { type DurableContextOf, DurableMethodActor, type Entities, entity, workflow } from "../../src/durable/mod.ts";
 import { test } from "../support/pure.ts";

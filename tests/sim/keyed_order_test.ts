@@ -3,7 +3,7 @@
 
 import { assertEquals, assertGreater } from "@std/assert";
 import { ClusterNode } from "../../cluster/mod.ts";
-import { SeededRandom, Simulation } from "../../cluster/testing/mod.ts";
+import { SeededRandom, Simulation } from "../../src/testing/mod.ts";
 import { ActorSystem, ask, type ContextOf, MethodActor, tell, type UnobservedFailure } from "../../mod.ts";
 import { Entities, entity } from "../../src/durable/mod.ts";
 import { AuditedStore } from "../support/audited.ts";

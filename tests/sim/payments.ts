@@ -3,8 +3,8 @@
 
 import { ActorSystem, MessageError, type Random } from "../../mod.ts";
 import { Entities, type MemoryStore, NotStoredError, type Store } from "../../src/durable/mod.ts";
-import type { ExclusiveStore } from "../../src/durable/store/store.ts";
-import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
+import type { ExclusiveStore } from "../../src/store/store.ts";
+import { ManualClock, SeededRandom } from "../../src/testing/spi.ts";
 import { AuditedStore } from "../support/audited.ts";
 import { type AccountMessage, Kept, KeptAccount, Plain, PlainAccount } from "../src/durable/accounts.ts";
 import { type Fault, FaultyStore } from "../src/durable/faulty_store.ts";

@@ -4,7 +4,7 @@
  */
 
 import type * as Cluster from "../../cluster/mod.ts";
-import type { SimulatedProcess } from "../../cluster/testing/mod.ts";
+import type { SimulatedProcess } from "../../src/testing/mod.ts";
 import type * as Core from "../../mod.ts";
 import type * as Durable from "../../src/durable/mod.ts";
 

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
-import { SeededRandom } from "../../cluster/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/mod.ts";
 import { test } from "../support/pure.ts";
 import { upTo } from "../soak/experiments.ts";
 import { hosts, settled } from "./scenes.ts";

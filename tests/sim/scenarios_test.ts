@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { ClusterSimulator } from "../../cluster/testing/mod.ts";
+import { ClusterSimulator } from "../../src/testing/mod.ts";
 import { configOf, PRESETS } from "../../cluster/membership/config.ts";
 import { test } from "../support/pure.ts";
 import { upTo } from "../soak/experiments.ts";

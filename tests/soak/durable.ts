@@ -5,7 +5,7 @@
  * @module
  */
 
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 import { payUnderKills } from "../support/payments_kills.ts";
 
 const minutes = Number(Deno.args[0] ?? 5);

@@ -9,7 +9,7 @@ import {
   type ClusterSimulatorOptions,
   type NetworkFault,
   SeededRandom,
-} from "../../cluster/testing/mod.ts";
+} from "../../src/testing/mod.ts";
 import type { MembershipConfig } from "../../cluster/membership/config.ts";
 
 const MINUTE_MS = 60_000;

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 
 /** One fault. All times are ms. */
 export type Fault =

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 import { orderUnderKills } from "../support/orders_kills.ts";
 
 const [orders = 300, kills = 80, seed = Math.floor(Math.random() * 1e9)] = Deno.args.map(Number);

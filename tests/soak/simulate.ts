@@ -10,7 +10,7 @@
  * @module
  */
 
-import { ClusterSimulator } from "../../cluster/testing/mod.ts";
+import { ClusterSimulator } from "../../src/testing/mod.ts";
 import { configOf, PRESETS } from "../../cluster/membership/config.ts";
 import {
   chaos,

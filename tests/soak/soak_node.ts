@@ -7,7 +7,7 @@
 
 import { ActorSystem, SupervisorStrategy } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 import { Load, loadOf, type LoadSample } from "./load.ts";
 import { RecordWriter } from "./records.ts";
 import { PlannedFailure, Store, storeName, StoreProtocol, STORES } from "./stores.ts";

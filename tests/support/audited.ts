@@ -5,9 +5,9 @@
  * @module
  */
 
-import type { MemoryShard } from "../../src/durable/store/memory/shard.ts";
-import { MemoryStore, type MemoryStoreOptions } from "../../src/durable/store/memory/store.ts";
-import { backendOf } from "../../src/durable/store/store.ts";
+import type { MemoryShard } from "../../src/store/memory/shard.ts";
+import { MemoryStore, type MemoryStoreOptions } from "../../src/store/memory/store.ts";
+import { backendOf } from "../../src/store/store.ts";
 import { killEverywhereOn, type KillOptions } from "../../src/testing/kill_everywhere.ts";
 import type { Story } from "../../src/testing/scenario_runner.ts";
 

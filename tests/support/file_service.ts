@@ -1,6 +1,6 @@
 import { ActorSystem, type Addr, type MessagesOf, MethodActor, Rejection } from "../../mod.ts";
 import { ClusterClient, ClusterNode, type ClusterNodeOptions } from "../../cluster/mod.ts";
-import { Simulation } from "../../cluster/testing/mod.ts";
+import { Simulation } from "../../src/testing/mod.ts";
 import {
   type BindOptions,
   type ConnectOptions,

@@ -1,4 +1,4 @@
-import { type Observer, observer, type ObserverOptions, type ObserverState } from "../../cluster/observer/mod.ts";
+import { type Observer, observer, type ObserverOptions, type ObserverState } from "../../src/observer/mod.ts";
 import type { ActorSystem } from "../../mod.ts";
 
 /** The connection info that `Deno.serve` provides for a local client. */

@@ -109,16 +109,16 @@ rule("checkName()", checkName, [
 ], [file("mod.ts"), file("src/dead_letters.ts"), file("proto/gen/envelope.d.ts"), file(".ci/a.ts")]);
 
 rule("checkEntry()", checkEntry, [
-  file("mod.ts", `export * from "./src/actor.ts";`),
-  file("src/spi.ts", `export const a = 1;`),
-  file("src/testing/mod.ts", `import { a } from "./a.ts";\nexport { a };`),
+  file("mod.ts", `export * from "./src/actor/actor.ts";`),
+  file("src/actor/spi.ts", `export const a = 1;`),
+  file("src/testing/spi.ts", `import { a } from "./a.ts";\nexport { a };`),
   file("remote/mod.ts", `start();`),
 ], [
   file(
     "mod.ts",
     `/** Doc. @module */\n\nexport { a, type B } from "./src/a.ts";\nexport type { C } from "./src/c.ts";`,
   ),
-  file("src/actor.ts", `export const a = 1;`),
+  file("src/actor/actor.ts", `export const a = 1;`),
   file(".ci/std/async/mod.ts", `export const a = 1;`),
 ]);
 

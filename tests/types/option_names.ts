@@ -1,6 +1,6 @@
 // A list of options has exactly the names of its type.
 
-import { optionNames } from "../../src/spi.ts";
+import { optionNames } from "../../src/actor/spi.ts";
 
 const list = optionNames<{ a?: number; b: string }>();
 list("a", "b");

@@ -6,7 +6,7 @@ import { Threads } from "../../cluster/threads/mod.ts";
 import { LocalNode, MemoryNetwork, MessageRouter, RemoteClient, RemoteServer } from "../../remote/mod.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { Entities, type Store } from "../../src/durable/mod.ts";
-import { SeededRandom } from "../../src/testing/mod.ts";
+import { SeededRandom } from "../../src/testing/spi.ts";
 import { type Gateway, gateway } from "../../src/web/mod.ts";
 import { AuditedStore } from "../support/audited.ts";
 import { openPage, ORIGIN, type Page } from "../src/web/site.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { sizeIn } from "../store/rows.ts";
+import { sizeIn } from "../../store/rows.ts";
 import { RowCache } from "./row_cache.ts";
 import { RowLoader, type RowSource } from "./row_loader.ts";
 import type { RowCaches } from "./row_caches.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Span } from "../store/rows.ts";
+import type { Span } from "../../store/rows.ts";
 
 /** What a read asks a collection for: the rows of some keys, a range, or the number of rows. */
 export type CollectionRead = readonly string[] | Span | "size";

@@ -3,9 +3,9 @@
  * @module
  */
 
-import { ROW_OVERHEAD } from "../store/rows.ts";
-import { warnOfLostFields } from "../value/lost_fields.ts";
-import { encode } from "../value/storable.ts";
+import { ROW_OVERHEAD } from "../../store/rows.ts";
+import { warnOfLostFields } from "../../store/value/lost_fields.ts";
+import { encode } from "../../store/value/storable.ts";
 import { RECENT_ROWS_LENGTH_MAX } from "./limits.ts";
 import { rowName, type UsedRow } from "./invocation_rows.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import { lowerBound, SortedSet } from "../../base/data/sorted_set.ts";
-import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../store/row_keys.ts";
-import { type CollectionRow, ROW_OVERHEAD, type Span } from "../store/rows.ts";
+import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../../store/row_keys.ts";
+import { type CollectionRow, ROW_OVERHEAD, type Span } from "../../store/rows.ts";
 
 /**
  * A cached row. If the kind never changes rows in place (`hasPlainData`), a row that this actor has written also keeps

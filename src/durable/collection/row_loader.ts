@@ -4,9 +4,9 @@
  */
 
 import { LOADS_BEFORE_WARNING, PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
-import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../store/row_keys.ts";
-import type { CollectionRow, Span } from "../store/rows.ts";
-import type { ShardStore } from "../store/store.ts";
+import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../../store/row_keys.ts";
+import type { CollectionRow, Span } from "../../store/rows.ts";
+import type { ShardStore } from "../../store/store.ts";
 import type { RowCache } from "./row_cache.ts";
 import {
   READ_AHEAD_LENGTH_MAX,

@@ -6,11 +6,11 @@
 import type { Clock } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { LogRecord } from "../../base/log_record.ts";
-import { runtimeOf } from "../../system.ts";
+import { runtimeOf } from "../../actor/system.ts";
 import type { DurableEvent } from "../common/events.ts";
 import type { OperationRoutes } from "../host/routes.ts";
-import type { Relay } from "../sharding/routing/relay.ts";
-import { type Backend, backendOf } from "../store/store.ts";
+import type { Relay } from "../../sharding/routing/relay.ts";
+import { type Backend, backendOf } from "../../store/store.ts";
 import type { CoreRoutes } from "./routes.ts";
 
 /** The internals of an open `Entities` that higher layers may use. */

@@ -5,11 +5,11 @@
 
 import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
-import type { Cell } from "../../runtime/life/cell.ts";
-import { LABEL } from "../../runtime/life/durable_hooks.ts";
-import { cellsOf, Finishing } from "../../runtime/life/finishing.ts";
-import { currentSender } from "../../runtime/sending/sender.ts";
-import { type ActorSystem, runtimeOf } from "../../system.ts";
+import type { Cell } from "../../actor/runtime/life/cell.ts";
+import { LABEL } from "../../actor/runtime/life/durable_hooks.ts";
+import { cellsOf, Finishing } from "../../actor/runtime/life/finishing.ts";
+import { currentSender } from "../../actor/runtime/sending/sender.ts";
+import { type ActorSystem, runtimeOf } from "../../actor/system.ts";
 
 /**
  * Waits for up to `waitMs`, and resolves with whether the work is finished. The actors keep running afterwards. Returns

@@ -3,13 +3,13 @@
  * @module
  */
 
-import type { ScheduleTimes } from "../../runtime/reporting/instrument.ts";
+import type { ScheduleTimes } from "../../actor/runtime/reporting/instrument.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { METRICS_WAIT_MS, PAGE_ROWS } from "../common/limits.ts";
 import type { EntityRouter } from "../host/entity_router.ts";
-import { SCHEDULES } from "../schedule/scheduler.ts";
-import { kindOf } from "../store/turn.ts";
+import { SCHEDULES } from "../../workflow/schedule/scheduler.ts";
+import { kindOf } from "../../store/turn.ts";
 import type { EntitiesCore } from "./core.ts";
 import { SCHEDULES_MEASURED_MAX } from "./limits.ts";
 

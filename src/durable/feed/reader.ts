@@ -7,7 +7,7 @@
  * @module
  */
 
-import { CinemaError } from "../../errors/errors.ts";
+import { CinemaError } from "../../actor/errors/errors.ts";
 import { ActorHeldError } from "../common/errors.ts";
 import { type CachedSegment, type EventBatch, eventsOf } from "./cache.ts";
 import { type Cursor, encodeCursor, NO_EVENT } from "./cursor.ts";

@@ -5,7 +5,7 @@
  */
 
 import { HOUSEKEEPING_MS } from "../common/limits.ts";
-import type { ShardStore } from "../store/store.ts";
+import type { ShardStore } from "../../store/store.ts";
 
 /** Purges a store periodically. Commits trigger the purge, because a timer would keep an idle process alive. */
 export class ExpiryPurge {

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Cell } from "../../runtime/life/cell.ts";
+import type { Cell } from "../../actor/runtime/life/cell.ts";
 
 /** An actor that has a key or waits for it: one of this shard, or one of the shard's earlier owner on `node`. */
 export type KeyHolder = Cell | { readonly node: string };

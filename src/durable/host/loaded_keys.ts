@@ -7,9 +7,9 @@
 import type { Clock } from "../../base/clock.ts";
 import { Heap } from "../../base/data/heap.ts";
 import { PAGE_ROWS } from "../common/limits.ts";
-import { compareText } from "../store/key_range.ts";
-import type { KeyRange } from "../store/store.ts";
-import { keyOf } from "../store/turn.ts";
+import { compareText } from "../../store/key_range.ts";
+import type { KeyRange } from "../../store/store.ts";
+import { keyOf } from "../../store/turn.ts";
 import type { LoadedActors } from "./loaded_actors.ts";
 
 /** The number of keys that are sorted or listed between two yields to the event loop. */

@@ -6,15 +6,15 @@
  * @module
  */
 
-import type { SendOptions } from "../../addr.ts";
+import type { SendOptions } from "../../actor/addr.ts";
 import type { ClockTimer } from "../../base/clock.ts";
 import { SHUTDOWN_TIMEOUT_MS } from "../../base/limits.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
-import type { AnyMessage } from "../../message.ts";
-import { handlerMsOf } from "../../runtime/life/drain.ts";
-import { ENTITIES_CLOSED } from "../../runtime/reporting/disposal.ts";
-import { currentSender } from "../../runtime/sending/sender.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import { handlerMsOf } from "../../actor/runtime/life/drain.ts";
+import { ENTITIES_CLOSED } from "../../actor/runtime/reporting/disposal.ts";
+import { currentSender } from "../../actor/runtime/sending/sender.ts";
 import { Delivery } from "../actor/messages/delivery.ts";
 import type { RouterContext } from "./entity_router.ts";
 import type { ExclusiveActors } from "./exclusive_actors.ts";

@@ -10,8 +10,8 @@
 import type { Clock } from "../../base/clock.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import { AskTimeoutError } from "../../errors/ask_timeout_error.ts";
-import type { OpenAsk } from "../../runtime/sending/delivery.ts";
+import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
+import type { OpenAsk } from "../../actor/runtime/sending/delivery.ts";
 import type { EntitySendOptions } from "./loaded_actors.ts";
 
 /** How many runs a shard remembers. A sender that has given up a tell never collects its result. */

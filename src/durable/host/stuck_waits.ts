@@ -2,7 +2,7 @@
 
 import type { ClockTimer } from "../../base/clock.ts";
 import { scheduleInBackground } from "../../base/waiting/background_timer.ts";
-import { runtimeOf } from "../../system.ts";
+import { runtimeOf } from "../../actor/system.ts";
 import type { RouterContext } from "./entity_router.ts";
 
 /** How long a wait lasts before it counts as stuck. That is when an ask with the default timeout fails. */

@@ -4,7 +4,7 @@
  */
 
 import { PAGE_LENGTH } from "../common/limits.ts";
-import type { TellRow } from "../store/turn.ts";
+import type { TellRow } from "../../store/turn.ts";
 import type { DeliveryState } from "./delivery_retries.ts";
 import { DELIVERIES_PER_ACTOR, QUEUED_DELIVERIES_MAX } from "./limits.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import type { ActorIndexEntries } from "../actor/entity_host.ts";
-import type { Turn } from "../store/turn.ts";
+import type { Turn } from "../../store/turn.ts";
 import type { KindIndexes, OpenIndex } from "./kind_indexes.ts";
 import type { IndexWrites } from "./layout.ts";
 

@@ -12,8 +12,8 @@
  * @module
  */
 
-import { encodePart } from "../store/row_keys.ts";
-import type { RowWrites } from "../store/rows.ts";
+import { encodePart } from "../../store/row_keys.ts";
+import type { RowWrites } from "../../store/rows.ts";
 
 /** The reserved kind under which each shard stores its indexes. */
 export const INDEX_KIND = "cinema.index";

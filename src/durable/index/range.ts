@@ -14,9 +14,9 @@ import {
   TYPE_NAMES,
   typeNameOf,
   typeTagOf,
-} from "../store/index_keys.ts";
-import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../store/row_keys.ts";
-import type { Span } from "../store/rows.ts";
+} from "../../store/index_keys.ts";
+import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../../store/row_keys.ts";
+import type { Span } from "../../store/rows.ts";
 import type { IndexPart } from "./protocol.ts";
 
 /**

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { pathOf } from "../store/sqlite/path.ts";
+import { pathOf } from "../../store/sqlite/path.ts";
 import { platform } from "./platform.ts";
 
 /** Where entities keep their data. */

@@ -7,16 +7,16 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import { isRejection } from "../../errors/errors.ts";
+import { isRejection } from "../../actor/errors/errors.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Delay } from "../../base/waiting/delay.ts";
-import type { AnyMessage } from "../../message.ts";
-import { MailboxClosedError, MailboxFullError, UnhandledMessageError } from "../../errors/message_errors.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import { MailboxClosedError, MailboxFullError, UnhandledMessageError } from "../../actor/errors/message_errors.ts";
 import { markConditional } from "../actor/messages/delivery.ts";
 import { NotStoredError, StoreLostError } from "../common/errors.ts";
 import { PRESENCE_ENTRIES_MAX, PRESENCE_GAP_MS } from "../common/limits.ts";
 import { shortId } from "../feed/short_id.ts";
-import type { Turn } from "../store/turn.ts";
+import type { Turn } from "../../store/turn.ts";
 import { NOTIFICATION_RETRY } from "./limits.ts";
 import { RoundResults } from "./round_results.ts";
 import { PresentTabs, type Tab, type TabReport } from "./tabs.ts";

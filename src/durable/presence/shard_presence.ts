@@ -6,13 +6,13 @@
 
 import type { ClockTimer } from "../../base/clock.ts";
 import { textOf } from "../../base/data/error_text.ts";
-import type { Runtime } from "../../runtime/life/runtime.ts";
+import type { Runtime } from "../../actor/runtime/life/runtime.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { PresenceTracker } from "../host/features.ts";
 import { mailboxClosedError } from "../host/loaded_actors.ts";
 import type { IndexStore } from "../index/index_store.ts";
-import { entityIdOf, keyOf, kindOf, type Turn } from "../store/turn.ts";
+import { entityIdOf, keyOf, kindOf, type Turn } from "../../store/turn.ts";
 import { NOTIFICATION_RETRY } from "./limits.ts";
 import { PresenceNotifier, type PresenceRecord } from "./presence_notifier.ts";
 import type { NotificationCheck, TabReport } from "./tabs.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { SendOptions } from "../../addr.ts";
-import type { AnyMessage } from "../../message.ts";
+import type { SendOptions } from "../../actor/addr.ts";
+import type { AnyMessage } from "../../actor/message.ts";
 import { checkKey, type Kind } from "../common/kind.ts";
 import type { ChangeSink } from "../feed/feed.ts";
 import {

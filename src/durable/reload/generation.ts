@@ -5,20 +5,20 @@
  */
 
 import { systemClock } from "../../base/clock.ts";
-import { contextOwner } from "../../runtime/running/context_owner.ts";
+import { contextOwner } from "../../actor/runtime/running/context_owner.ts";
 import { type AsyncVariable, newAsyncVariable } from "../../base/platform/async_variable.ts";
 import { RUNTIMES } from "../../base/platform/requirements.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import type { AnyMessage } from "../../message.ts";
-import { ActorSystem, runtimeOf } from "../../system.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import { ActorSystem, runtimeOf } from "../../actor/system.ts";
 import { Delivery } from "../actor/messages/delivery.ts";
 import type { EntitiesCore, EntitiesOptions, ProjectionArgs } from "../core/core.ts";
 import type { CloseDeadline } from "../host/close_deadline.ts";
 import type { Projection } from "../host/projection.ts";
 import { type OpenOptions, openParts } from "../opening/parts.ts";
 import type { StoreLocation } from "../opening/store_location.ts";
-import { forgetSubclasses } from "../value/rejections.ts";
+import { forgetSubclasses } from "../../store/value/rejections.ts";
 import { withOwnClasses } from "./value_transfer.ts";
 import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "./limits.ts";
 

@@ -3,12 +3,12 @@
  * @module
  */
 
-import { isRejection } from "../../errors/errors.ts";
+import { isRejection } from "../../actor/errors/errors.ts";
 import { CLASS_PREFIX, hasOwnClasses, registeredName } from "../../values/classes.ts";
 import { valueOfText } from "../../values/decode.ts";
 import { textOfValue } from "../../values/encode.ts";
 import { TAGGED } from "../../values/tags.ts";
-import { matchByName } from "../value/rejections.ts";
+import { matchByName } from "../../store/value/rejections.ts";
 
 /** Rebuilds instances of registered classes with this load's classes, so that their `#private` fields work here. */
 export function withOwnClasses<T>(value: T): T {

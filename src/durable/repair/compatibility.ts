@@ -11,19 +11,19 @@ import { checkReplacedCollections } from "../actor/upgrade/replaced_collections.
 import { rowName } from "../collection/invocation_rows.ts";
 import { HeldBy } from "../common/errors.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
-import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../store/row_keys.ts";
-import type { ShardStore } from "../store/store.ts";
-import { keyOf } from "../store/turn.ts";
-import { decode } from "../value/storable.ts";
-import { describeWithCauses, HeldError } from "../workflow/api/errors.ts";
-import { replayHistory } from "../workflow/code/replay_history.ts";
-import { removedUndoError } from "../workflow/code/undo_step.ts";
-import { hasCodeEnded, type HistoryView, isUnderWay, outcomeOf, phaseOf } from "../workflow/history/lifecycle.ts";
-import { summaryOf } from "../workflow/history/summary.ts";
-import { taskKey } from "../workflow/history/attempt_record.ts";
-import type { Versions } from "../workflow/history/versions.ts";
-import { Journal } from "../workflow/journal/journal.ts";
-import type { JournalHost } from "../workflow/journal/turn.ts";
+import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../../store/row_keys.ts";
+import type { ShardStore } from "../../store/store.ts";
+import { keyOf } from "../../store/turn.ts";
+import { decode } from "../../store/value/storable.ts";
+import { describeWithCauses, HeldError } from "../../workflow/api/errors.ts";
+import { replayHistory } from "../../workflow/code/replay_history.ts";
+import { removedUndoError } from "../../workflow/code/undo_step.ts";
+import { hasCodeEnded, type HistoryView, isUnderWay, outcomeOf, phaseOf } from "../../workflow/history/lifecycle.ts";
+import { summaryOf } from "../../workflow/history/summary.ts";
+import { taskKey } from "../../workflow/history/attempt_record.ts";
+import type { Versions } from "../../workflow/history/versions.ts";
+import { Journal } from "../../workflow/journal/journal.ts";
+import type { JournalHost } from "../../workflow/journal/turn.ts";
 import { readActor } from "./read_actor.ts";
 
 /** Describes why a stored actor or workflow is incompatible with the code, if so. Rejects only if the store fails. */

@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { AnyMessage } from "../../message.ts";
-import type { CollectionKey } from "../store/row_keys.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import type { CollectionKey } from "../../store/row_keys.ts";
 
 /**
  * An operator's view of one durable actor, from {@linkcode Entities.inspect}. It works from any node, whether the actor

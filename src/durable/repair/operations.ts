@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type TellId, timerName } from "../store/turn.ts";
+import { type TellId, timerName } from "../../store/turn.ts";
 
 /** The read requests of an inspector. `after` is the `next` cursor of the previous page. */
 type InspectorRead =

@@ -32,26 +32,26 @@ const PARTS: readonly PagePart[] = [
     optional: {
       // Without these symbols, the methods get the key "undefined", under which `incarnation.ts` also calls them.
       "javascript.builtins.Symbol.dispose": [
-        "src/events.ts",
-        "src/runtime/life/incarnation.ts",
-        "src/runtime/running/stream_pump.ts",
-        "src/runtime/running/timer.ts",
+        "src/actor/events.ts",
+        "src/actor/runtime/life/incarnation.ts",
+        "src/actor/runtime/running/stream_pump.ts",
+        "src/actor/runtime/running/timer.ts",
       ],
-      "javascript.builtins.Symbol.asyncDispose": ["src/system.ts"],
+      "javascript.builtins.Symbol.asyncDispose": ["src/actor/system.ts"],
       // This closes a connection of a Deno listener, which a page does not have.
-      "javascript.builtins.Promise.try": ["src/runtime/running/stream_pump.ts"],
+      "javascript.builtins.Promise.try": ["src/actor/runtime/running/stream_pump.ts"],
       // Only a byte stream gets here, which a browser without these cannot create.
-      "api.ReadableByteStreamController.byobRequest": ["src/runtime/sending/streams_in_reply.ts"],
-      "api.ReadableStreamBYOBRequest.respond": ["src/runtime/sending/streams_in_reply.ts"],
-      "api.ReadableStreamBYOBReader.releaseLock": ["src/runtime/sending/streams_in_reply.ts"],
+      "api.ReadableByteStreamController.byobRequest": ["src/actor/runtime/sending/streams_in_reply.ts"],
+      "api.ReadableStreamBYOBRequest.respond": ["src/actor/runtime/sending/streams_in_reply.ts"],
+      "api.ReadableStreamBYOBReader.releaseLock": ["src/actor/runtime/sending/streams_in_reply.ts"],
     },
   },
   {
     row: "dashboard (observer)",
-    entry: "cluster/observer/page/script/main.js",
+    entry: "src/observer/page/script/main.js",
     optional: {
       // The page tests for this method first.
-      "api.Element.moveBefore": ["cluster/observer/page/script/dom.js"],
+      "api.Element.moveBefore": ["src/observer/page/script/dom.js"],
     },
   },
 ];

@@ -9,7 +9,7 @@ import { type ClusterEvent, NoActorError } from "../../../cluster/mod.ts";
 import { Actor, ActorSystem, type AnyMessage, MessageRefusedError } from "../../../mod.ts";
 import { NoRouteError, type Protocol, type RemoteClient } from "../../../remote/mod.ts";
 import { CodecTable } from "../../../remote/spi.ts";
-import { watchableOf } from "../../../src/runtime/life/watchable.ts";
+import { watchableOf } from "../../../src/actor/runtime/life/watchable.ts";
 import { Desk, type DeskMessage, DeskProtocol, Gates, untyped } from "../../support/desk.ts";
 
 /** A host whose names lead where the test says. */

@@ -1,7 +1,7 @@
 // Which lost messages a node reports as dead letters. In virtual time.
 
 import { assertEquals } from "@std/assert";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { ask, MethodActor } from "../../../mod.ts";
 import { protocol } from "../../../remote/mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore } from "../../../src/durable/mod.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertLess } from "@std/assert";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { startNode } from "../../remote/stage.ts";
 import { Desk, DeskProtocol, Gates } from "../../support/desk.ts";
 import { test } from "../../support/pure.ts";

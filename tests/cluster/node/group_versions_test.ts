@@ -6,7 +6,7 @@ import { ANNOUNCED_NAMES_MAX } from "../../../cluster/directory/limits.ts";
 import { ClusterClient, ClusterNode, NoActorError } from "../../../cluster/mod.ts";
 import { engineOf } from "../../../cluster/node/cluster_node.ts";
 import { GroupVersions } from "../../../cluster/node/group_versions.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { protocol } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";

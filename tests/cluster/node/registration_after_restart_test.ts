@@ -15,7 +15,7 @@ import {
   SupervisorStrategy,
 } from "../../../mod.ts";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { json, type Protocol, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { Entities, entity, MemoryStore } from "../../../src/durable/mod.ts";
 import { test } from "../../support/pure.ts";

@@ -2,7 +2,7 @@
 
 import { assertGreater, assertLess } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { ActorSystem, ask, type ContextOf, MethodActor, Rejection, SupervisorStrategy } from "../../../mod.ts";
 import { protocol } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";

@@ -12,7 +12,7 @@ import {
   type StrictContext,
   workflow,
 } from "../../../src/durable/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/spi.ts";
 import { AuditedStore } from "../../support/audited.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";

@@ -4,7 +4,7 @@ import { assertEquals, assertGreater, assertLess, assertRejects } from "@std/ass
 import { retry, RetryError } from "@std/async";
 import { FakeTime } from "../../support/std_testing.ts";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import {
   type ActorRef,
   ActorSystem,

@@ -1,7 +1,7 @@
 // The manual's remedy for a late reply that crosses the timeout of a remote ask, in virtual time.
 
 import { assertEquals, assertGreater } from "@std/assert";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { ActorSystem, ask, type ContextOf, LateReply, MethodActor } from "../../../mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";

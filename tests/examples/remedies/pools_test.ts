@@ -3,7 +3,7 @@
 
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import {
   type ActorRef,
   ActorSystem,

@@ -1,7 +1,7 @@
 // Follows the advice of the observer, the alerts and the manual's page on repairs, and counts the effects.
 
 import { assertEquals } from "@std/assert";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { ActorSystem, ask, Rejection } from "../../../mod.ts";
 import { DurableMethodActor, Entities, entity, type StrictContext, workflow } from "../../../src/durable/mod.ts";
 import { AuditedStore } from "../../support/audited.ts";

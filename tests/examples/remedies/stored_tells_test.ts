@@ -2,7 +2,7 @@
 // runs the program without its remedy, to show that the limit still exists.
 
 import { assertEquals } from "@std/assert";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { ActorSystem, ask, type Clock, type ContextOf, MethodActor, tell } from "../../../mod.ts";
 import {
   type DurableContextOf,

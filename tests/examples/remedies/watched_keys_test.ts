@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { type ActorRef, ActorSystem, ask, type ContextOf, MethodActor, type Terminated } from "../../../mod.ts";
 import { Entities, entity } from "../../../src/durable/mod.ts";
 import { test } from "../../support/pure.ts";

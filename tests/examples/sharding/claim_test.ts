@@ -1,6 +1,6 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../../src/testing/mod.ts";
 import { NameClaims } from "../../../examples/sharding/claim.ts";
 import { ActorSystem, type AddrOf, ask, type ContextOf, MethodActor, SupervisorStrategy } from "../../../mod.ts";
 import { protocol } from "../../../remote/mod.ts";

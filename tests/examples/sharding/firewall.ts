@@ -1,4 +1,4 @@
-import type { SimulatedProcess } from "../../../cluster/testing/mod.ts";
+import type { SimulatedProcess } from "../../../src/testing/mod.ts";
 import type { Connection, Transport } from "../../../remote/mod.ts";
 import { inProcess } from "../../../remote/transport/transport.ts";
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { respond } from "../../../examples/sharding/api.ts";
 import { hostShop } from "../../../examples/sharding/shop.ts";
 import { ActorSystem } from "../../../mod.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertGreater, assertRejects } from "@std/assert";
 import { ClusterNode, type MembershipConfig } from "../../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../../src/testing/mod.ts";
 import { keepQuorum, QUORUM_TUNING, startVoter } from "../../../examples/sharding/quorum.ts";
 import { ActorSystem, MethodActor } from "../../../mod.ts";
 import { Entities, entity } from "../../../src/durable/mod.ts";

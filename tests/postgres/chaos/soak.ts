@@ -16,7 +16,7 @@
 
 import { PostgresStore } from "@cinema/cinema/durable";
 import { delay } from "@std/async";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/spi.ts";
 import { CLIENTS } from "../clients.ts";
 import { hasPgBouncer } from "../pgbouncer.ts";
 import { Database } from "./database.ts";

@@ -5,7 +5,7 @@
  */
 
 import { delay } from "@std/async";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/spi.ts";
 import { check, checkProjected, checkTellOrder, type Final } from "../../support/consistency/checker.ts";
 import {
   type Contents,

@@ -6,7 +6,7 @@ import postgres from "postgres";
 import { Caller, Entities, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { TcpProxy } from "../../../.tools/proxy.ts";
-import { connectTo } from "../../../cluster/replica/database_url.ts";
+import { connectTo } from "../../../src/entities/replica/database_url.ts";
 import { ignore } from "../../../src/base/waiting/ignore.ts";
 import { postgresJs } from "../clients.ts";
 import { until } from "../../support/patience.ts";

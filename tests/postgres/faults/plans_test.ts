@@ -1,10 +1,10 @@
 // Plans that were made for nearly empty tables, and are still in use when the tables are large.
 
 import { assertEquals, assertLess } from "@std/assert";
-import { STATUSES } from "../../../src/durable/store/runs.ts";
-import type { Turn } from "../../../src/durable/store/turn.ts";
+import { STATUSES } from "../../../src/store/runs.ts";
+import type { Turn } from "../../../src/store/turn.ts";
 import { event, state, turn, Writer } from "../../src/durable/engines.ts";
-import { rowsTurn } from "../../src/durable/store/row_rules.ts";
+import { rowsTurn } from "../../src/store/row_rules.ts";
 import { inStore, postgresJs, type Trial } from "../clients.ts";
 import { engineIn } from "../engine_in.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";

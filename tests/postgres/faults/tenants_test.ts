@@ -171,7 +171,7 @@ Deno.test("A store in a schema moves to another server with its unfinished payme
     assertEquals([await service.pay("cyd", "dee"), await service.pay("bob", "ada")], [true, false]);
     const file = `${east.folder}/acme.jsonl.gz`;
     for (const args of [["backup", file, "--db", from], ["restore", file, "--db", to]]) {
-      const { code, stderr } = await runProgram("--allow-all", "cluster/cli/main.ts", ...args);
+      const { code, stderr } = await runProgram("--allow-all", "src/cli/main.ts", ...args);
       assertEquals(code, 0, stderr);
     }
     await service.stop();

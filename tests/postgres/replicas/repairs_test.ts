@@ -2,8 +2,8 @@
 
 import { assertEquals } from "@std/assert";
 import { Entities, workflow } from "@cinema/cinema/durable";
-import { observer } from "../../../cluster/observer/mod.ts";
-import { client, TOKEN } from "../../cluster/observer/client.ts";
+import { observer } from "../../../src/observer/mod.ts";
+import { client, TOKEN } from "../../src/observer/client.ts";
 import { until } from "../../support/patience.ts";
 import "../../support/quiet.ts";
 import { newDatabase } from "../clients.ts";

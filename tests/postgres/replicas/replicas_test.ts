@@ -3,7 +3,7 @@
 import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
 import { ClusterNode, JoinError } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore, StoreError } from "@cinema/cinema/durable";
-import { isPrivate } from "../../../cluster/replica/address.ts";
+import { isPrivate } from "../../../src/entities/replica/address.ts";
 import { Account, Accounts, Balance, Diaries, Diary } from "../../src/durable/fixtures/actors.ts";
 import { isLong, newDatabase, newSchema, postgresJs } from "../clients.ts";
 import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";

@@ -5,7 +5,7 @@
  */
 
 import { delay } from "@std/async";
-import type { SeededRandom } from "../../../src/testing/mod.ts";
+import type { SeededRandom } from "../../../src/testing/spi.ts";
 
 const WALLETS = 200;
 /** So much that no small transfer is refused, and so little that each large one is: the books need not ask. */

@@ -9,7 +9,7 @@
  */
 
 import { delay } from "@std/async";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/spi.ts";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { Customers } from "./customers.ts";
 import { ServiceNode } from "./node.ts";

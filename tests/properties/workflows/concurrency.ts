@@ -8,7 +8,7 @@ import * as fc from "fast-check";
 import { Rejection } from "../../../mod.ts";
 import { type Entities, type StepContext, workflow, type WorkflowCode } from "../../../src/durable/mod.ts";
 import { killEverywhere } from "../../support/audited.ts";
-import { alarmOf, HOUR, sample } from "../../src/durable/workflow/stories.ts";
+import { alarmOf, HOUR, sample } from "../../src/workflow/stories.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { asyncProperty, type Property } from "../property.ts";
 

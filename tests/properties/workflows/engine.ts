@@ -7,7 +7,7 @@ import { ActorSystem, type Message, Rejection } from "../../../mod.ts";
 import { DurableActor, Entities, entity, type MemoryStore, workflow } from "../../../src/durable/mod.ts";
 import type { StepContext, WorkflowCode, WorkflowContext, WorkflowStatus } from "../../../src/durable/mod.ts";
 import { KillableProcess } from "../../../src/testing/killable_process.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/spi.ts";
 import { AuditedStore } from "../../support/audited.ts";
 import type { Effect } from "./plain.ts";
 import {

@@ -7,7 +7,7 @@ import { assert, assertEquals } from "@std/assert";
 import * as fc from "fast-check";
 import { workflow } from "../../../src/durable/mod.ts";
 import { killEverywhere } from "../../support/audited.ts";
-import { alarmOf, HOUR, sample } from "../../src/durable/workflow/stories.ts";
+import { alarmOf, HOUR, sample } from "../../src/workflow/stories.ts";
 import { asyncProperty, type Property } from "../property.ts";
 
 /** A job calls a child in each of the groups `children`, and then sleeps. */

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { type AddrOf, ask, type ContextOf, MailboxClosedError, MethodActor } from "../../../mod.ts";
 import { type ClusterClient, NoActorError } from "../../../cluster/mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { protocol } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { type AddrOf, ask, type ContextOf, MethodActor } from "../../../mod.ts";
 import { protocol } from "../../../remote/mod.ts";
-import { cellOf } from "../../../src/spi.ts";
+import { cellOf } from "../../../src/actor/spi.ts";
 import { test } from "../../support/pure.ts";
 import { serve } from "../stage.ts";
 import "../../support/dirty_buffers.ts";

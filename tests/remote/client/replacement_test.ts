@@ -1,6 +1,6 @@
 import { assertAlmostEquals, assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, type AddrOf, ask, type ContextOf, MethodActor, replyStream, tell } from "../../../mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { recordAll } from "../../support/record.ts";

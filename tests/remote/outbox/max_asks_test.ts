@@ -4,7 +4,7 @@ import "../../support/dirty_buffers.ts";
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { ActorSystem, ask, AskTimeoutError, LateReply, MethodActor } from "../../../mod.ts";
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { ASKS_MAX } from "../../../remote/limits.ts";
 import { protocol } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";

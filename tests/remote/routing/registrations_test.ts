@@ -25,7 +25,7 @@ import {
   RemoteClient,
   RemoteServer,
 } from "../../../remote/mod.ts";
-import { endOf } from "../../../src/spi.ts";
+import { endOf } from "../../../src/actor/spi.ts";
 import { needs } from "../../support/permissions.ts";
 import { watch } from "../../support/signals.ts";
 import "../../support/dirty_buffers.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertGreaterOrEqual, assertLess } from "@std/assert";
-import type { SimulatedProcess } from "../../../cluster/testing/mod.ts";
+import type { SimulatedProcess } from "../../../src/testing/mod.ts";
 import { MemoryNetwork, RemoteClient } from "../../../remote/mod.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { Stranger } from "../../security/stranger.ts";

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask, MethodActor, tell } from "../../../mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { test } from "../../support/pure.ts";
 import { serve } from "../stage.ts";

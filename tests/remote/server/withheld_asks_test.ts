@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertLess } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, LateReply, MethodActor, pool, tell } from "../../../mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { WithheldAsks } from "../../../remote/server/withheld_asks.ts";
 import { test } from "../../support/pure.ts";

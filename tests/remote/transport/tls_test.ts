@@ -7,7 +7,7 @@ import { tcpTransport } from "../../../remote/transport/tcp.ts";
 import { tlsTransport } from "../../../remote/transport/tls.ts";
 import { carrierOf } from "../../../remote/transport/tls_connection.ts";
 import type { Connection, Listener, Transport } from "../../../remote/transport/transport.ts";
-import { Delay, systemClock } from "../../../src/spi.ts";
+import { Delay, systemClock } from "../../../src/actor/spi.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
 import { Authority } from "../../support/certificates.ts";

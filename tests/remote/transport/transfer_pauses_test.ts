@@ -4,7 +4,7 @@ import { assert, assertEquals, assertLessOrEqual, assertRejects } from "@std/ass
 import { tcpTransport } from "../../../remote/transport/tcp.ts";
 import { pauseAfter } from "../../../remote/transport/transfer_pauses.ts";
 import type { Connection } from "../../../remote/transport/transport.ts";
-import { Delay, systemClock } from "../../../src/spi.ts";
+import { Delay, systemClock } from "../../../src/actor/spi.ts";
 import { HANG_MS } from "../../support/patience.ts";
 import { needs } from "../../support/permissions.ts";
 import { FakeTime, stub } from "../../support/std_testing.ts";

@@ -13,7 +13,7 @@ import { HEADER_BYTES } from "../../../remote/wire/frame.ts";
 import { FrameWriter } from "../../../remote/wire/frame_writer.ts";
 import { Agreement, type Effect } from "../../../remote/wire/handshake.ts";
 import { type Challenge, decodeHandshake, type Hello } from "../../../remote/wire/handshake_codec.ts";
-import { type Random, toHex } from "../../../src/spi.ts";
+import { type Random, toHex } from "../../../src/actor/spi.ts";
 import { pipe } from "../../support/pipe.ts";
 import { test } from "../../support/pure.ts";
 import "../../support/dirty_buffers.ts";

@@ -5,7 +5,7 @@
 
 import { ActorSystem } from "../../../mod.ts";
 import { ClusterNode } from "../../../cluster/mod.ts";
-import type { SimulatedProcess } from "../../../cluster/testing/mod.ts";
+import type { SimulatedProcess } from "../../../src/testing/mod.ts";
 import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
 import { FRONT, type Incarnation, type Scene } from "./scene.ts";
 import type { Workload } from "./workload.ts";

@@ -4,7 +4,7 @@
  */
 
 import { FRAME_BYTES_MAX, LARGE_BYTES, SEND_BYTES_MAX } from "../../../remote/limits.ts";
-import type { ClockTimer } from "../../../src/spi.ts";
+import type { ClockTimer } from "../../../src/actor/spi.ts";
 import type { HealthyWorld, Host, NoteOptions } from "./world.ts";
 
 /** The padding of the largest note, which leaves room for its other fields and the envelope. */

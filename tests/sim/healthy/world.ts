@@ -4,11 +4,11 @@
  */
 
 import { ClusterClient, ClusterNode } from "../../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../../src/testing/mod.ts";
 import { ActorSystem, type Addr, AskTimeoutError, MessageError, type MessagesOf, MethodActor } from "../../../mod.ts";
 import { protocol } from "../../../remote/mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore } from "../../../src/durable/mod.ts";
-import type { Clock } from "../../../src/spi.ts";
+import type { Clock } from "../../../src/actor/spi.ts";
 import type { Seeded } from "../../support/seeded.ts";
 import { type DepotRef, Depots, RandomTraffic } from "../random_traffic.ts";
 import { watchedTransport } from "./watched_transport.ts";

@@ -2,7 +2,7 @@
 
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
 import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
 import { test } from "../../support/pure.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertGreater, assertLess, assertLessOrEqual } from "@std/assert";
-import type { SimulatedEvent } from "../../../cluster/testing/mod.ts";
+import type { SimulatedEvent } from "../../../src/testing/mod.ts";
 import { test } from "../../support/pure.ts";
 import { dissemination, idleLoad, quantile, upTo } from "../../soak/experiments.ts";
 import { hosts, seeds, settled } from "../scenes.ts";

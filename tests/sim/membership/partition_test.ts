@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { SeededRandom } from "../../../cluster/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/mod.ts";
 import { test } from "../../support/pure.ts";
 import { healed, hosts, seeds, settled } from "../scenes.ts";
 

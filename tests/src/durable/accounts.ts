@@ -9,7 +9,7 @@ import {
   entity,
   type Store,
 } from "../../../src/durable/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/spi.ts";
 
 export interface Add extends Message<number> {
   readonly type: "add";

@@ -1,10 +1,10 @@
 // Access to the internal interfaces of stores, and builders for turns and batches.
 
 import { type Clock, systemClock } from "../../../src/base/clock.ts";
-import type { SharedStore } from "../../../src/durable/store/shared_store.ts";
-import { backendOf, type Claim, type ExclusiveStore, type Store } from "../../../src/durable/store/store.ts";
-import { Batch } from "../../../src/durable/store/batch.ts";
-import { type EventRow, type StateRow, Turn } from "../../../src/durable/store/turn.ts";
+import type { SharedStore } from "../../../src/store/shared_store.ts";
+import { backendOf, type Claim, type ExclusiveStore, type Store } from "../../../src/store/store.ts";
+import { Batch } from "../../../src/store/batch.ts";
+import { type EventRow, type StateRow, Turn } from "../../../src/store/turn.ts";
 
 /** The internal interface through which a single process uses a store. */
 export const engineOf = (store: Store): ExclusiveStore => backendOf(store).exclusive!;

@@ -2,9 +2,9 @@
 
 import type { Random } from "../../../mod.ts";
 import type { Store } from "../../../src/durable/mod.ts";
-import type { Batch } from "../../../src/durable/store/batch.ts";
+import type { Batch } from "../../../src/store/batch.ts";
 import { interceptedStore } from "../../../src/testing/intercepted_store.ts";
-import type { ManualClock } from "../../../src/testing/mod.ts";
+import type { ManualClock } from "../../../src/testing/spi.ts";
 
 /** What goes wrong with a commit. */
 export type Fault = "full" | "refused" | "lost before" | "lost after" | "late";

@@ -3,8 +3,8 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { Rejection } from "../../../mod.ts";
 import { type Entities, NotStoredError, type Store } from "../../../src/durable/mod.ts";
-import type { ManualClock } from "../../../src/testing/mod.ts";
-import type { Batch } from "../../../src/durable/store/batch.ts";
+import type { ManualClock } from "../../../src/testing/spi.ts";
+import type { Batch } from "../../../src/store/batch.ts";
 import type { Fault } from "./faulty_store.ts";
 import { type AccountMessage, add, live, type Plain } from "./accounts.ts";
 

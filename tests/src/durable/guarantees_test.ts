@@ -1,5 +1,5 @@
 import { SqliteStore } from "../../../src/durable/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/spi.ts";
 import { AuditedStore } from "../../support/audited.ts";
 import { inFolder } from "../../support/folder.ts";
 import { needs } from "../../support/permissions.ts";

@@ -12,7 +12,7 @@ import {
   type Store,
 } from "../../../src/durable/mod.ts";
 import { durableStoresOf, type DurableView } from "../../../src/durable/core/inspection.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/spi.ts";
 
 interface Note extends Message {
   type: "note";

@@ -10,7 +10,7 @@ import {
   MemoryStore,
   Rejection,
 } from "../../../src/durable/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/spi.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 
 /** Runs a process on `store`. Returns its log as lines of level, code and message. */

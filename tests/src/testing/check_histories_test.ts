@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { interceptedStore } from "../../../src/testing/intercepted_store.ts";
-import { checkHistories } from "../../../src/testing/mod.ts";
+import { checkHistories } from "../../../src/testing/spi.ts";
 import { test } from "../../support/pure.ts";
-import { at, type Code, Jobs, live, newWorld } from "../durable/workflow/jobs.ts";
+import { at, type Code, Jobs, live, newWorld } from "../workflow/jobs.ts";
 
 const fail = (text: string): never => {
   throw new Error(text);

@@ -1,6 +1,6 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { Rejection } from "../../../mod.ts";
-import { given } from "../../../src/testing/mod.ts";
+import { given } from "../../../src/testing/spi.ts";
 import { add, KeptAccount, PlainAccount } from "../durable/accounts.ts";
 
 Deno.test({

@@ -2,7 +2,7 @@
 
 import { assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
 import { Actor, ActorSystem, type Addr, type Message } from "../../../mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/spi.ts";
 import { forSeeds } from "../../support/seeded.ts";
 import { spawnTaker, take } from "../../support/taker.ts";
 import { heavyTest } from "../../support/long.ts";

@@ -7,7 +7,7 @@ import {
   NameTakenError,
   Rejection,
 } from "../../../mod.ts";
-import { TestProbe } from "../../../src/testing/mod.ts";
+import { TestProbe } from "../../../src/testing/spi.ts";
 import { spawnTaker } from "../../support/taker.ts";
 import { VirtualSystem } from "../../support/virtual.ts";
 

@@ -2,12 +2,12 @@
 
 import { assertEquals, assertLess, assertRejects } from "@std/assert";
 import { SqliteStore } from "../../../src/durable/mod.ts";
-import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../src/testing/spi.ts";
 import { AuditedStore } from "../../support/audited.ts";
 import { inFolder } from "../../support/folder.ts";
 import { test } from "../../support/pure.ts";
 import { FaultyStore } from "../durable/faulty_store.ts";
-import { at, type Code, Counters, live } from "../durable/workflow/jobs.ts";
+import { at, type Code, Counters, live } from "../workflow/jobs.ts";
 import { needs } from "../../support/permissions.ts";
 import { heavyTest } from "../../support/long.ts";
 

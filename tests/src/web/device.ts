@@ -2,7 +2,7 @@
 
 import type { Clock } from "../../../mod.ts";
 import type { Platform } from "../../../src/web/browser/platform.ts";
-import type { SeededRandom } from "../../../src/testing/mod.ts";
+import type { SeededRandom } from "../../../src/testing/spi.ts";
 
 /** The clocks, timers and random numbers of a browser. */
 export class Device {

@@ -5,7 +5,7 @@ import { type Fetch, HttpSocket } from "../../../src/web/browser/http_socket.ts"
 import type { ClientSocket, Platform } from "../../../src/web/browser/platform.ts";
 import { openWithFallback } from "../../../src/web/browser/transports.ts";
 import type { Gateway } from "../../../src/web/mod.ts";
-import { type ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { type ManualClock, SeededRandom } from "../../../src/testing/spi.ts";
 import { Device } from "./device.ts";
 import { ORIGIN, type Page } from "./site.ts";
 

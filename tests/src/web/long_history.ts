@@ -6,7 +6,7 @@ import { assertEquals } from "@std/assert";
 import { ActorSystem, systemClock } from "../../../mod.ts";
 import type { Gateway } from "../../../src/web/mod.ts";
 import { Entities, SqliteStore } from "../../../src/durable/mod.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/spi.ts";
 import { inFolder } from "../../support/folder.ts";
 import { Page } from "../durable/feed/answers.ts";
 import { serve, writeLongOutput } from "../durable/feed/store_rules.ts";

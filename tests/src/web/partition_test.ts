@@ -2,11 +2,11 @@
 
 import { assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../cluster/mod.ts";
-import { Simulation } from "../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
 import type { Gateway } from "../../../src/web/mod.ts";
 import { Entities } from "../../../src/durable/mod.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/spi.ts";
 import { AuditedStore } from "../../support/audited.ts";
 import { hostRooms } from "./kinds.ts";
 import { collect, openGateway, openPage, textsOf } from "./site.ts";

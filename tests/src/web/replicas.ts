@@ -1,10 +1,10 @@
 // Gateways on a simulated cluster.
 
 import { ClusterNode } from "../../../cluster/mod.ts";
-import { Simulation, type SimulationOptions } from "../../../cluster/testing/mod.ts";
+import { Simulation, type SimulationOptions } from "../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
 import { Entities } from "../../../src/durable/mod.ts";
-import { SeededRandom } from "../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../src/testing/spi.ts";
 import type { Gateway } from "../../../src/web/mod.ts";
 import { AuditedStore } from "../../support/audited.ts";
 import { openGateway, openPage, type Page } from "./site.ts";

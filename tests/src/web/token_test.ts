@@ -3,7 +3,7 @@
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { ActorSystem } from "../../../mod.ts";
 import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/spi.ts";
 import { host } from "./kinds.ts";
 import { collect, openGateway, Site, textsOf } from "./site.ts";
 import { Wire } from "./wire.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { ManualClock } from "../../../src/testing/mod.ts";
+import { ManualClock } from "../../../src/testing/spi.ts";
 import { Uplink } from "../../../src/web/uplink.ts";
 
 const LIMITS = { frameBytes: 1_000, sockets: 1, calls: 1, subscriptions: 1, framesPerSecond: 10 };

@@ -10,8 +10,8 @@
  */
 
 import type { Clock } from "../../../base/clock.ts";
-import type { Cell } from "../../../runtime/life/cell.ts";
-import type { PendingAsk } from "../../../runtime/sending/ask.ts";
+import type { Cell } from "../../../actor/runtime/life/cell.ts";
+import type { PendingAsk } from "../../../actor/runtime/sending/ask.ts";
 import { Semaphore } from "../../../base/waiting/semaphore.ts";
 import { YIELD_AFTER_MS } from "../../../base/limits.ts";
 import { OVERLOAD } from "../../common/limits.ts";

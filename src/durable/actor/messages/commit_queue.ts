@@ -4,8 +4,8 @@
  */
 
 import type { Clock } from "../../../base/clock.ts";
-import type { Cell } from "../../../runtime/life/cell.ts";
-import type { PendingAsk } from "../../../runtime/sending/ask.ts";
+import type { Cell } from "../../../actor/runtime/life/cell.ts";
+import type { PendingAsk } from "../../../actor/runtime/sending/ask.ts";
 import { waitAtMost } from "../../../base/waiting/delay.ts";
 import { Semaphore } from "../../../base/waiting/semaphore.ts";
 import { OVERLOAD } from "../../common/limits.ts";

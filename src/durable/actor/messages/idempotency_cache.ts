@@ -4,7 +4,7 @@
  */
 
 import { COMMIT_LENGTH_MAX } from "../../common/limits.ts";
-import type { IdempotencyRecord } from "../../store/turn.ts";
+import type { IdempotencyRecord } from "../../../store/turn.ts";
 import { CACHED_IDEMPOTENCY_RECORDS_MAX, CACHED_REPLY_LENGTH_MAX } from "../limits.ts";
 
 /**

@@ -4,9 +4,9 @@
  * @module
  */
 
-import type { AnyMessage } from "../../../message.ts";
+import type { AnyMessage } from "../../../actor/message.ts";
 import { IDEMPOTENCY_RETENTION_MS } from "../../common/limits.ts";
-import type { TellRow } from "../../store/turn.ts";
+import type { TellRow } from "../../../store/turn.ts";
 import { contentHash } from "./turn_result.ts";
 import type { TellKey } from "./delivery.ts";
 

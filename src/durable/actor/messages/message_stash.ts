@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { LateReply } from "../../../late_reply.ts";
-import type { AnyMessage } from "../../../message.ts";
+import type { LateReply } from "../../../actor/late_reply.ts";
+import type { AnyMessage } from "../../../actor/message.ts";
 import { DEFERRED_MESSAGES_MAX } from "../limits.ts";
 import { type Delivery, isUnawaited } from "./delivery.ts";
 import type { EntityHost } from "../entity_host.ts";

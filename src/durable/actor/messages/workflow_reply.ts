@@ -4,8 +4,8 @@
  * @module
  */
 
-import type { Rejection } from "../../../errors/errors.ts";
-import type { AnyMessage } from "../../../message.ts";
+import type { Rejection } from "../../../actor/errors/errors.ts";
+import type { AnyMessage } from "../../../actor/message.ts";
 
 /**
  * The argument of the `reply` handler of {@linkcode DurableContext.start}: the outcome of a finished workflow.

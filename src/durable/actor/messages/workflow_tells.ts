@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { AnyMessage } from "../../../message.ts";
+import type { AnyMessage } from "../../../actor/message.ts";
 import { treeOfText } from "../../../values/decode.ts";
 import { within } from "../../../values/encode.ts";
 

@@ -6,8 +6,16 @@
 
 import { hash } from "../../../base/data/rendezvous.ts";
 import { SMALL_STATE_LENGTH } from "../../common/limits.ts";
-import { differences, type Path, pathText } from "../../value/paths.ts";
-import { copyOf, decode, type Fields, isFields, partsOf, textIfStorable, uncheckedText } from "../../value/storable.ts";
+import { differences, type Path, pathText } from "../../../store/value/paths.ts";
+import {
+  copyOf,
+  decode,
+  type Fields,
+  isFields,
+  partsOf,
+  textIfStorable,
+  uncheckedText,
+} from "../../../store/value/storable.ts";
 import { applyEvent, type PersistedEvent } from "../durable_actor.ts";
 import { AUDIT_BUFFER_LENGTH_MAX } from "../limits.ts";
 import type { InitialState } from "./initial_state.ts";

@@ -4,7 +4,7 @@
  */
 
 import { VALUE_LENGTH_MAX } from "../../common/limits.ts";
-import { isFields } from "../../value/storable.ts";
+import { isFields } from "../../../store/value/storable.ts";
 import { type EncodedState, encodeSnapshot, textOfState } from "./state_codec.ts";
 
 /** The result of trying to make a snapshot. */

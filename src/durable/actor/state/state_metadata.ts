@@ -3,9 +3,9 @@
  * @module
  */
 
-import type { StateRow } from "../../store/turn.ts";
-import type { Path } from "../../value/paths.ts";
-import { isFields } from "../../value/storable.ts";
+import type { StateRow } from "../../../store/turn.ts";
+import type { Path } from "../../../store/value/paths.ts";
+import { isFields } from "../../../store/value/storable.ts";
 import type { ObjectLinks } from "./state_codec.ts";
 
 /** A state's metadata, stored in the `missing` column of its row. */

@@ -4,8 +4,8 @@
  */
 
 import { type Due, Heap, isDueBefore } from "../../../base/data/heap.ts";
-import type { Mailbox } from "../../../runtime/mailbox.ts";
-import { AT_START, type TimerRow, type Turn } from "../../store/turn.ts";
+import type { Mailbox } from "../../../actor/runtime/mailbox.ts";
+import { AT_START, type TimerRow, type Turn } from "../../../store/turn.ts";
 import { TIMERS_PER_ACTOR_MAX } from "../limits.ts";
 import { isNumbered, NumberedTimers } from "./numbered_timers.ts";
 

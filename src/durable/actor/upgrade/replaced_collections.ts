@@ -4,9 +4,9 @@
  */
 
 import { HeldBy } from "../../common/errors.ts";
-import type { StoredCollection } from "../../store/rows.ts";
-import { valueAt } from "../../value/paths.ts";
-import { partsOf } from "../../value/storable.ts";
+import type { StoredCollection } from "../../../store/rows.ts";
+import { valueAt } from "../../../store/value/paths.ts";
+import { partsOf } from "../../../store/value/storable.ts";
 import type { HostedKind } from "../hosted_kind.ts";
 
 /**

@@ -3,9 +3,9 @@
  * @module
  */
 
-import type { AnyMessage } from "../../../message.ts";
-import { type TimerRow, UNKNOWN_VERSION } from "../../store/turn.ts";
-import { decode, hasTags, uncheckedText } from "../../value/storable.ts";
+import type { AnyMessage } from "../../../actor/message.ts";
+import { type TimerRow, UNKNOWN_VERSION } from "../../../store/turn.ts";
+import { decode, hasTags, uncheckedText } from "../../../store/value/storable.ts";
 import { checkVersion, migrateMessage, type Migration } from "./migration.ts";
 
 /** Applies a kind's message migrations to its stored timers and tells. */

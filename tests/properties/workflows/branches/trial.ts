@@ -7,7 +7,7 @@ import { ActorSystem, Rejection } from "../../../../mod.ts";
 import { Entities, type MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import type { StepContext, WorkflowContext, WorkflowStatus } from "../../../../src/durable/mod.ts";
 import { KillableProcess } from "../../../../src/testing/killable_process.ts";
-import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { MINUTE, START } from "../program.ts";
 import { type Call, Execution, type Incident, msOf, type Note, type Scenario } from "./program.ts";

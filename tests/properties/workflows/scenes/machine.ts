@@ -7,7 +7,7 @@ import { ActorSystem } from "../../../../mod.ts";
 import { Entities, type Store } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { KillableProcess } from "../../../../src/testing/killable_process.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { START } from "../program.ts";
 import type { Scene } from "./scene.ts";
 import type { Service } from "./service.ts";

@@ -1,5 +1,5 @@
 import { type ContextOf, LateReply, MethodActor, Rejection, replyStream, type Terminated } from "@cinema/cinema";
-import { never } from "../../../../src/durable/workflow/code/replay.ts";
+import { never } from "../../../../src/workflow/code/replay.ts";
 import type { Job, Work } from "./plan.ts";
 import { Instance, type Life } from "./records.ts";
 import type { Scene } from "./scene.ts";

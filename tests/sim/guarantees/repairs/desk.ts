@@ -5,7 +5,7 @@
 
 import { MessageError, Rejection } from "@cinema/cinema";
 import type { Entities } from "@cinema/cinema/durable";
-import type { Batch } from "../../../../src/durable/store/batch.ts";
+import type { Batch } from "../../../../src/store/batch.ts";
 import type { History } from "../runner/history.ts";
 import { isFirstStart } from "../world/calm.ts";
 import type { Replicas } from "../world/replicas.ts";

@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { ScheduleStatus } from "@cinema/cinema/durable";
-import { SCHEDULE_LATE_MS } from "../../../../src/durable/schedule/limits.ts";
+import { SCHEDULE_LATE_MS } from "../../../../src/workflow/schedule/limits.ts";
 import type { Replicas } from "../world/replicas.ts";
 import { STORE_EPOCH } from "../world/setup.ts";
 import type { SchedulesHistory } from "./laws.ts";

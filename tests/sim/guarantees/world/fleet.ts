@@ -6,7 +6,7 @@
 
 import type { Clock } from "@cinema/cinema";
 import { Simulation } from "@cinema/cinema/testing";
-import type { RestartingStore } from "../../../src/durable/sharding/restarting_store.ts";
+import type { RestartingStore } from "../../../src/sharding/restarting_store.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import type { History } from "../runner/history.ts";
 import type { Departure, Fault } from "./faults.ts";

@@ -7,12 +7,12 @@ import { needs } from "../../../support/permissions.ts";
 needs("read", "run");
 
 const TESTS = [
-  "tests/src/async_context_test.ts",
-  "tests/src/async_local_storage_test.ts",
-  "tests/src/deadlock_test.ts",
+  "tests/src/actor/async_context_test.ts",
+  "tests/src/actor/async_local_storage_test.ts",
+  "tests/src/actor/deadlock_test.ts",
   "tests/src/base/waiting/deadlines_context_test.ts",
-  "tests/src/runtime/reply_stream_test.ts",
-  "tests/src/unhandled_rejections_test.ts",
+  "tests/src/actor/runtime/reply_stream_test.ts",
+  "tests/src/actor/unhandled_rejections_test.ts",
 ];
 
 longTest("the tests of async contexts pass on Deno without its private API", async () => {

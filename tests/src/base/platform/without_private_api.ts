@@ -6,7 +6,7 @@ import { AsyncResource } from "node:async_hooks";
 const internal = Object.getOwnPropertyDescriptor(Deno, "internal")!;
 Reflect.deleteProperty(Deno, "internal");
 const { runAs } = await import("../../../../src/base/platform/async_context.ts");
-const { SideWork } = await import("../../../../src/runtime/running/context_owner.ts");
+const { SideWork } = await import("../../../../src/actor/runtime/running/context_owner.ts");
 Object.defineProperty(Deno, "internal", internal);
 
 const owner = new SideWork(undefined as never);

@@ -16,7 +16,7 @@ import {
   entity,
   MemoryStore,
 } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
 import { add, live, Plain, PlainAccount } from "../accounts.ts";

@@ -3,11 +3,11 @@
 import { assert, assertMatch, assertRejects } from "@std/assert";
 import { ask, LateReply } from "../../../../mod.ts";
 import { DurableMethodActor, entity } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { asReportedJson } from "../../../../src/values/fallbacks.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
-import { live, outcomeOf } from "../workflow/jobs.ts";
+import { live, outcomeOf } from "../../workflow/jobs.ts";
 
 const VALUES = {
   LateReply: { create: () => new LateReply<string>(), remedy: /hostInMemory\(\).*follow\(\).*reply\(\)/ },

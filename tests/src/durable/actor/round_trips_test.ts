@@ -3,12 +3,12 @@
 import { assertEquals, assertLess } from "@std/assert";
 import { ask } from "../../../../mod.ts";
 import { DurableMethodActor, entity, MemoryStore } from "../../../../src/durable/mod.ts";
-import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
 import { FaultyStore } from "../faulty_store.ts";
-import { at, type Code, Jobs, live } from "../workflow/jobs.ts";
+import { at, type Code, Jobs, live } from "../../workflow/jobs.ts";
 import { Process } from "../scripted.ts";
 
 const oneStep: Code = (_, { step }) => step("work", () => {});

@@ -1,17 +1,17 @@
 // What an actor does when its store fails a read, or its shard is lost.
 
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../../src/testing/mod.ts";
 import { CommitGate, ShardLostError } from "../../../../src/durable/actor/gate.ts";
 import { ask, DurableMethodActor, entity, MemoryStore, NotStoredError } from "../../../../src/durable/mod.ts";
 import { AskTimeoutError, Rejection } from "../../../../mod.ts";
-import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { replicaStarter } from "../../../support/simulated_replicas.ts";
 import { test } from "../../../support/pure.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { Process } from "../scripted.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 import { add, live, Plain } from "../accounts.ts";
 import { hostLog, Logs } from "./scripted_log.ts";
 

@@ -14,7 +14,7 @@ import {
   type HostOptions,
   type Store,
 } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 
 // deno-lint-ignore no-explicit-any -- Each test stores what it likes.
 type Any = any;

@@ -9,7 +9,7 @@ import {
   NotStoredError,
 } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
-import { given, ManualClock } from "../../../../src/testing/mod.ts";
+import { given, ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { engineOf } from "../engines.ts";
 import { type Fault, FaultyStore } from "../faulty_store.ts";

@@ -13,7 +13,7 @@ import {
   type Migration,
 } from "../../../../src/durable/mod.ts";
 import { feedsOf } from "../../../../src/durable/feed/feed_subscriptions.ts";
-import { checkHistories, given } from "../../../../src/testing/mod.ts";
+import { checkHistories, given } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { Box, Boxes, doing, type Inside, open } from "./boxes.ts";
 

@@ -5,7 +5,7 @@ import { ActorSystem, type Message, Rejection } from "../../../../mod.ts";
 import { json, LocalNode, MemoryNetwork, MessageRouter, protocol } from "../../../../remote/mod.ts";
 import { RemoteClient, RemoteServer } from "../../../../remote/mod.ts";
 import { Collection, DurableActor, entity, workflow } from "../../../../src/durable/mod.ts";
-import { TestProbe } from "../../../../src/testing/mod.ts";
+import { TestProbe } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { Boxes, doing, fill, type Inside, open, type Opened } from "./boxes.ts";
 

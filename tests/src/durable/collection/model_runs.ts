@@ -4,10 +4,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { ActorSystem, MessageError, Rejection } from "../../../../mod.ts";
 import { Entities, type Store } from "../../../../src/durable/mod.ts";
-import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { FaultyStore } from "../faulty_store.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 import { checkShelves, Draw, hostShelves } from "./model.ts";
 
 /** What became of the messages of a run. */

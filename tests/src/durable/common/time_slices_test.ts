@@ -4,7 +4,7 @@ import { assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { ActorSystem, ask, type Clock } from "../../../../mod.ts";
 import { TimeSlices } from "../../../../src/durable/common/time_slices.ts";
 import { DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 
 const KEYS = Array.from({ length: 12 }, (_, n) => `${n}`);

@@ -11,11 +11,11 @@ import {
   tell,
 } from "../../../../mod.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
-import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { longTest } from "../../../support/long.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 import { add, Kept, KeptAccount, live, Plain, PlainAccount } from "../accounts.ts";
 import { FaultyStore } from "../faulty_store.ts";
 

@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, workflow } from "../../../../src/durable/mod.ts";
-import { Inspection } from "../../../../src/inspection.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { Inspection } from "../../../../src/actor/inspection.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { add, live, Plain } from "../accounts.ts";
 

@@ -24,7 +24,7 @@ import {
   type Migration,
   workflow,
 } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { hostRooms, join, Log, numbers, Room, Rooms, say, Tab } from "./rooms.ts";
 

@@ -2,9 +2,9 @@ import { assert, assertEquals, assertGreater, assertMatch, assertRejects, assert
 import { ask, MessageRefusedError, Rejection } from "../../../../mod.ts";
 import { feedsOf } from "../../../../src/durable/feed/feed_subscriptions.ts";
 import { type Entities, workflow } from "../../../../src/durable/mod.ts";
-import { SeededRandom } from "../../../../src/testing/mod.ts";
+import { SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 import { Boards, hostBoards, read, show } from "./boards.ts";
 
 /** One node has the boards. The other one has subscribed to the board `a`, and has `seen` the first reset. */

@@ -3,12 +3,12 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
-import { SeededRandom, Simulation } from "../../../../cluster/testing/mod.ts";
+import { SeededRandom, Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem, type Clock } from "../../../../mod.ts";
 import { feedsOf } from "../../../../src/durable/feed/feed_subscriptions.ts";
 import { Entities } from "../../../../src/durable/mod.ts";
 import { ignore } from "../../../../src/base/waiting/ignore.ts";
-import { ReplicatedStore } from "../sharding/replicated_store.ts";
+import { ReplicatedStore } from "../../sharding/replicated_store.ts";
 import { Answers, Page } from "./answers.ts";
 import { hostRooms, join, type Member, Rooms, say, Tab } from "./rooms.ts";
 

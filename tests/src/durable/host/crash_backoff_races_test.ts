@@ -1,7 +1,7 @@
 // Orders of events around a postponement and its note.
 
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import { SEND_AGAIN } from "../../../../src/durable/actor/messages/delivery.ts";
 import { CrashBackoff } from "../../../../src/durable/host/crash_backoff.ts";
@@ -10,9 +10,9 @@ import { DeliveryRetries, Postponement } from "../../../../src/durable/host/deli
 import { Outbox } from "../../../../src/durable/host/outbox.ts";
 import { SuspectLog } from "../../../../src/durable/host/suspect_log.ts";
 import { Entities, workflow } from "../../../../src/durable/mod.ts";
-import type { Turn } from "../../../../src/durable/store/turn.ts";
-import { Reports } from "../../../../src/runtime/reporting/reports.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import type { Turn } from "../../../../src/store/turn.ts";
+import { Reports } from "../../../../src/actor/runtime/reporting/reports.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";

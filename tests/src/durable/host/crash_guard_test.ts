@@ -2,7 +2,7 @@
 
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
-import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem, ask } from "../../../../mod.ts";
 import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";

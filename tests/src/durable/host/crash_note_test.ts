@@ -1,11 +1,11 @@
 // A stored note of crashes, beside the command line, backups and erasure.
 
 import { assertEquals, assertFalse, assertMatch } from "@std/assert";
-import { observer } from "../../../../cluster/observer/mod.ts";
+import { observer } from "../../../../src/observer/mod.ts";
 import { ActorSystem, ask } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
-import { json, ok, serve, TOKEN, withEnv } from "../../../cluster/cli/support.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
+import { json, ok, serve, TOKEN, withEnv } from "../../cli/support.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";

@@ -1,7 +1,7 @@
 // A simulated service in which some files kill the process that renders them.
 
 import { ClusterNode } from "../../../../cluster/mod.ts";
-import { type SimulatedProcess, Simulation } from "../../../../cluster/testing/mod.ts";
+import { type SimulatedProcess, Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem, type Message, MethodActor } from "../../../../mod.ts";
 import {
   DurableActor,

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, type Clock, type Message } from "../../../../mod.ts";
 import { DurableActor, type DurableContext, Entities, entity } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { add, live, Plain } from "../accounts.ts";
 

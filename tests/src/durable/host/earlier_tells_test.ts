@@ -1,20 +1,20 @@
 // The order of tells and overdue timers after a restart of a shared store, in a process without a node.
 
 import { assertEquals } from "@std/assert";
-import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem, ask, type Message } from "../../../../mod.ts";
 import { EarlierTells } from "../../../../src/durable/host/earlier_tells.ts";
 import { QUEUED_DELIVERIES_MAX } from "../../../../src/durable/host/limits.ts";
 import { Outbox } from "../../../../src/durable/host/outbox.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
-import { BACKGROUND_MOVES_MAX } from "../../../../src/durable/sharding/limits.ts";
-import { Reports } from "../../../../src/runtime/reporting/reports.ts";
+import { BACKGROUND_MOVES_MAX } from "../../../../src/sharding/limits.ts";
+import { Reports } from "../../../../src/actor/runtime/reporting/reports.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
-import { RestartingStore } from "../sharding/restarting_store.ts";
+import { RestartingStore } from "../../sharding/restarting_store.ts";
 
 class Order extends DurableMethodActor<{ events: string[] }> {
   place({ ms }: { ms: number }, ctx: DurableContextOf<Order>): void {

@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch } from "@std/assert";
-import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import { backgroundClock, systemClock } from "../../../../src/base/clock.ts";
 import { EventLoop } from "../../../../src/durable/host/event_loop.ts";
@@ -7,7 +7,7 @@ import { Entities, StoreError } from "../../../../src/durable/mod.ts";
 import { LAG_TICK_MS } from "../../../../src/base/limits.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
-import { at, Jobs } from "../workflow/jobs.ts";
+import { at, Jobs } from "../../workflow/jobs.ts";
 
 // The timer that notices a blocked event loop must not fail a test that checks for leaks.
 test("the steps of a workflow share one event loop lag timer, which is cancelled when they end", async () => {

@@ -12,7 +12,7 @@ import {
 import { Entities, entity } from "../../../../src/durable/mod.ts";
 import { test } from "../../../support/pure.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
-import { Fleet } from "../sharding/in_memory/room_fleet.ts";
+import { Fleet } from "../../sharding/in_memory/room_fleet.ts";
 
 type Start = (ctx: ContextOf<Job>) => void | Promise<void>;
 

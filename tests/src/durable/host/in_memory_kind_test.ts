@@ -16,7 +16,7 @@ import { AuditedStore } from "../../../support/audited.ts";
 import { longTest } from "../../../support/long.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 
 interface Add extends Message<string> {
   readonly type: "add";

@@ -24,7 +24,7 @@ import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { collect, Site } from "../../web/site.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 
 const RESUMES = { strategy: SupervisorStrategy.resume };
 

@@ -1,10 +1,10 @@
 // Listing the keys of in-memory actors.
 
 import { assertEquals, assertGreater } from "@std/assert";
-import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem, ask, type ContextOf, MethodActor } from "../../../../mod.ts";
 import { Entities, entity } from "../../../../src/durable/mod.ts";
-import { compareText } from "../../../../src/durable/store/key_range.ts";
+import { compareText } from "../../../../src/store/key_range.ts";
 import { ManualClock } from "../../../../src/testing/manual_clock.ts";
 import { test } from "../../../support/pure.ts";
 import { replicaStarter } from "../../../support/simulated_replicas.ts";

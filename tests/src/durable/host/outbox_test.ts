@@ -2,12 +2,12 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { DELIVERIES_MAX } from "../../../../src/durable/common/limits.ts";
 import { RETRIES_LENGTH_MAX } from "../../../../src/durable/host/limits.ts";
 import { entity, NotStoredError, type Store } from "../../../../src/durable/mod.ts";
-import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { engineOf, onlyShared, sharedStoreOf } from "../engines.ts";
 import { type Fault, FaultyStore } from "../faulty_store.ts";
 import { act, note, Process, Scripted, type ScriptedMessage, Scripts } from "../scripted.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 
 const HOUR = 3_600_000;
 const Others = entity<ScriptedMessage>("other");

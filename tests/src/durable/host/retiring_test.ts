@@ -4,7 +4,7 @@ import { assertEquals, assertLess, assertRejects } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, MailboxClosedError, MethodActor, tell } from "../../../../mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 
 class Total extends DurableMethodActor<{ views: number }> {
   add({ views }: { views: number }): number {

@@ -8,8 +8,8 @@ import {
   type ShardDeliveriesOptions,
 } from "../../../../src/durable/host/shard_deliveries.ts";
 import type { TellPacer } from "../../../../src/durable/host/features.ts";
-import type { DueTimer } from "../../../../src/durable/store/store.ts";
-import { entityIdOf, type TellRow } from "../../../../src/durable/store/turn.ts";
+import type { DueTimer } from "../../../../src/store/store.ts";
+import { entityIdOf, type TellRow } from "../../../../src/store/turn.ts";
 import { ManualClock } from "../../../../src/testing/manual_clock.ts";
 import { test } from "../../../support/pure.ts";
 

@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ask } from "../../../../mod.ts";
 import type { Store } from "../../../../src/durable/mod.ts";
-import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { note, Process, Scripts } from "../scripted.ts";

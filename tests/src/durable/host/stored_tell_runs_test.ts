@@ -4,7 +4,7 @@ import { assertEquals } from "@std/assert";
 import { ask, type ContextOf, MethodActor, tell } from "@cinema/cinema";
 import { type DurableContextOf, DurableMethodActor, entity, MemoryStore } from "@cinema/cinema/durable";
 import { recordLog } from "../../../support/recorded_log.ts";
-import { range, senderAndHost } from "../sharding/routing/sender_and_host.ts";
+import { range, senderAndHost } from "../../sharding/routing/sender_and_host.ts";
 
 class Printer extends MethodActor {
   readonly pages: number[] = [];

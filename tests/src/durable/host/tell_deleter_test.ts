@@ -2,16 +2,16 @@
 
 import { assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
-import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem, ask, type ContextOf, MethodActor } from "../../../../mod.ts";
 import type { CommitGate, TurnOutcome } from "../../../../src/durable/actor/gate.ts";
 import { TellDeleter, UndeletedTells } from "../../../../src/durable/host/tell_deleter.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 
 const Rooms = entity<Room>("room");
 const Orders = entity<Order>("order");

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { TimerPermits } from "../../../../src/durable/host/timer_permits.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 
 /** What is logged if `count` timers that each take `ms` are due in each of two minutes. */

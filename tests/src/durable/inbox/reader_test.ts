@@ -6,7 +6,7 @@ import { ManualClock } from "@cinema/cinema/testing";
 import { HostedKind } from "../../../../src/durable/actor/hosted_kind.ts";
 import type { Forward } from "../../../../src/durable/inbox/forwarder.ts";
 import { InboxReader } from "../../../../src/durable/inbox/reader.ts";
-import type { InboxRow } from "../../../../src/durable/store/inbox.ts";
+import type { InboxRow } from "../../../../src/store/inbox.ts";
 
 class Counter extends DurableMethodActor<object> {}
 

@@ -14,7 +14,7 @@ import { recordLog } from "../../../support/recorded_log.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { engineOf, state, turn, Writer } from "../engines.ts";
 import { FaultyStore } from "../faulty_store.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 import { Carts, hostCarts, INDEXES, keysIn, set } from "./carts.ts";
 import { deploy } from "./rules.ts";
 import { heavyTest } from "../../../support/long.ts";

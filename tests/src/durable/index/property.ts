@@ -3,10 +3,10 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask, type Clock } from "../../../../mod.ts";
 import { Entities, type IndexValue, type Migration, type Store } from "../../../../src/durable/mod.ts";
-import { valueAt } from "../../../../src/durable/value/paths.ts";
+import { valueAt } from "../../../../src/store/value/paths.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import type { Seeded } from "../../../support/seeded.ts";
-import { Network } from "../sharding/network.ts";
+import { Network } from "../../sharding/network.ts";
 import { type CartOptions, Carts, hostCarts, INDEXES } from "./carts.ts";
 
 /** The test environment. With `isShared`, two nodes share the store. */

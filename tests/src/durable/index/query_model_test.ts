@@ -1,13 +1,13 @@
 import { systemClock } from "../../../../src/base/clock.ts";
 import { SqliteStore } from "../../../../src/durable/mod.ts";
-import { distantStore } from "../../../../src/testing/mod.ts";
+import { distantStore } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { inFolder } from "../../../support/folder.ts";
 import { isLong } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { forSeeds } from "../../../support/seeded.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 import { playIndexes } from "./property.ts";
 
 needs("read", "write");

@@ -1,13 +1,13 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, type Migration, StoreError } from "../../../../src/durable/mod.ts";
-import { shardOf } from "../../../../src/durable/store/shard_of.ts";
-import { SeededRandom } from "../../../../src/testing/mod.ts";
+import { shardOf } from "../../../../src/store/shard_of.ts";
+import { SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { sharedStoreOf } from "../engines.ts";
 import { FaultyStore } from "../faulty_store.ts";
-import { FaultyLink } from "../sharding/faulty_shared_store.ts";
-import { Nodes } from "../sharding/nodes.ts";
+import { FaultyLink } from "../../sharding/faulty_shared_store.ts";
+import { Nodes } from "../../sharding/nodes.ts";
 import { type CartOptions, Carts, hostCarts, INDEXES, keysIn, set } from "./carts.ts";
 import { deploy } from "./rules.ts";
 

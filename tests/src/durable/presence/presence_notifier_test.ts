@@ -1,13 +1,13 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ask, Rejection } from "../../../../mod.ts";
 import { Entities, MemoryStore, type Store } from "../../../../src/durable/mod.ts";
-import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { FaultyStore } from "../faulty_store.ts";
-import { Nodes } from "../sharding/nodes.ts";
-import { ReplicatedStore } from "../sharding/replicated_store.ts";
+import { Nodes } from "../../sharding/nodes.ts";
+import { ReplicatedStore } from "../../sharding/replicated_store.ts";
 import { check, report, Spy, Tables } from "./tables.ts";
 
 interface Process {

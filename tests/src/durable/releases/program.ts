@@ -3,7 +3,7 @@
 
 import * as cinema from "../../../../mod.ts";
 import { DurableActor, Entities, type Entity, entity, type Store } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 
 export class Price {
   readonly cents: number;

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertMatch, assertObjectMatch, assertRejects } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
-import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import {
   ActorHeldError,
@@ -15,7 +15,7 @@ import {
   type Store,
 } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
-import { checkHistories, ManualClock } from "../../../../src/testing/mod.ts";
+import { checkHistories, ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore, killEverywhere } from "../../../support/audited.ts";
 import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";

@@ -11,7 +11,7 @@ import {
   type Store,
   workflow,
 } from "../../../../src/durable/mod.ts";
-import { checkHistories } from "../../../../src/testing/mod.ts";
+import { checkHistories } from "../../../../src/testing/spi.ts";
 
 interface Add extends Message {
   type: "add";

@@ -8,7 +8,7 @@
 import { randomBytes } from "node:crypto";
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
-import { observer } from "../../../../cluster/observer/mod.ts";
+import { observer } from "../../../../src/observer/mod.ts";
 import { ask } from "../../../../mod.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
 

@@ -2,7 +2,7 @@
 
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
 import { inFolder } from "../../../support/folder.ts";
 import { write } from "./program.ts";
 

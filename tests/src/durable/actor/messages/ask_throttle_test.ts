@@ -2,10 +2,10 @@ import { assert, assertEquals } from "@std/assert";
 import { ActorSystem, ask, type Clock } from "../../../../../mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore, type Store } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
-import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/spi.ts";
 import { heavyTest, longTest } from "../../../../support/long.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
-import { Nodes } from "../../sharding/nodes.ts";
+import { Nodes } from "../../../sharding/nodes.ts";
 import { upTo, Worker, Workers } from "../../workers.ts";
 import { assertShed, countOf, offer, outcomeOf, worker } from "./loads.ts";
 

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { CommitSpeedMeter } from "../../../../../src/durable/actor/commit_speed_meter.ts";
 import { CommitQueue } from "../../../../../src/durable/actor/messages/commit_queue.ts";
-import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/spi.ts";
 import { upTo } from "../../workers.ts";
 
 /** How many asks that may take 1.5 s pass after a commit of a second. */

@@ -5,7 +5,7 @@ import { ActorSystem, ask } from "../../../../../mod.ts";
 import { IdempotencyCache } from "../../../../../src/durable/actor/messages/idempotency_cache.ts";
 import { idempotentTell } from "../../../../../src/durable/actor/messages/idempotent_tells.ts";
 import type { TurnContext } from "../../../../../src/durable/actor/turn/turn_context.ts";
-import type { IdempotencyRecord } from "../../../../../src/durable/store/turn.ts";
+import type { IdempotencyRecord } from "../../../../../src/store/turn.ts";
 import {
   type DurableContextOf,
   DurableMethodActor,
@@ -14,7 +14,7 @@ import {
   MemoryStore,
 } from "../../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
-import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/spi.ts";
 import { upTo } from "../../workers.ts";
 
 for (const [length, expected] of [[1_000, 0], [20_000, 200]] as const) {

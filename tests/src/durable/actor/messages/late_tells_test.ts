@@ -2,7 +2,7 @@
 
 import { assertEquals, assertGreaterOrEqual, assertLessOrEqual } from "@std/assert";
 import { ClusterNode } from "../../../../../cluster/mod.ts";
-import { Simulation } from "../../../../../cluster/testing/mod.ts";
+import { Simulation } from "../../../../../src/testing/mod.ts";
 import { ActorSystem, ask, MethodActor } from "../../../../../mod.ts";
 import { Delivery, type TellOrigin } from "../../../../../src/durable/actor/messages/delivery.ts";
 import { LateTells } from "../../../../../src/durable/actor/messages/late_tells.ts";
@@ -17,12 +17,12 @@ import {
 } from "../../../../../src/durable/mod.ts";
 import { internalsOf } from "../../../../../src/durable/core/internals.ts";
 import type { Routes } from "../../../../../src/durable/host/routes.ts";
-import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/spi.ts";
 import { longTest } from "../../../../support/long.ts";
 import { test } from "../../../../support/pure.ts";
 import { recordLog } from "../../../../support/recorded_log.ts";
-import { Nodes } from "../../sharding/nodes.ts";
-import { ReplicatedStore } from "../../sharding/replicated_store.ts";
+import { Nodes } from "../../../sharding/nodes.ts";
+import { ReplicatedStore } from "../../../sharding/replicated_store.ts";
 
 const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, n) => from + n);
 

@@ -3,7 +3,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ask, MailboxFullError, type MessageError, type MessagesOf, type Methods } from "../../../../../mod.ts";
 import type { Entities } from "../../../../../src/durable/mod.ts";
-import type { ManualClock } from "../../../../../src/testing/mod.ts";
+import type { ManualClock } from "../../../../../src/testing/spi.ts";
 import { type Worker, Workers } from "../../workers.ts";
 
 export const worker = (entities: Entities, key: unknown = "one"): Methods<MessagesOf<Worker>> =>

@@ -4,12 +4,12 @@ import { ASKS_MAX } from "../../../../../remote/limits.ts";
 import { STARTED_BY_SEND_MAX } from "../../../../../src/durable/actor/limits.ts";
 import { LOADED_ACTORS_LIMIT, OVER_LIMIT_IDLE_MS } from "../../../../../src/durable/host/limits.ts";
 import { DurableMethodActor, entity, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
-import { REMOTE_ASKS_MAX } from "../../../../../src/durable/sharding/limits.ts";
-import { ManualClock, SeededRandom } from "../../../../../src/testing/mod.ts";
+import { REMOTE_ASKS_MAX } from "../../../../../src/sharding/limits.ts";
+import { ManualClock, SeededRandom } from "../../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { FaultyStore } from "../../faulty_store.ts";
 import { note, Process, Scripts } from "../../scripted.ts";
-import { Nodes } from "../../sharding/nodes.ts";
+import { Nodes } from "../../../sharding/nodes.ts";
 import { upTo, Worker, Workers } from "../../workers.ts";
 import { assertShed, countOf, offer, outcomeOf, worker } from "./loads.ts";
 

@@ -22,7 +22,7 @@ import {
   MemoryStore,
   NotStoredError,
 } from "../../../../../src/durable/mod.ts";
-import { given, ManualClock } from "../../../../../src/testing/mod.ts";
+import { given, ManualClock } from "../../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { FaultyStore } from "../../faulty_store.ts";
 

@@ -5,9 +5,9 @@ import { TIMERS_PER_ACTOR_MAX } from "../../../../../src/durable/actor/limits.ts
 import { ActorTimers } from "../../../../../src/durable/actor/turn/timers.ts";
 import { RETRIES_LENGTH_MAX } from "../../../../../src/durable/host/limits.ts";
 import { ActorHeldError, Entities, type MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
-import { Turn } from "../../../../../src/durable/store/turn.ts";
+import { Turn } from "../../../../../src/store/turn.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";
-import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { test } from "../../../../support/pure.ts";
 import { engineOf, turn, Writer } from "../../engines.ts";

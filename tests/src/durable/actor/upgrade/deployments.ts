@@ -6,7 +6,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ActorSystem, Rejection } from "../../../../../mod.ts";
 import { DurableActor, Entities, entity, type Migration, type Store } from "../../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/spi.ts";
 import type { Seeded } from "../../../../support/seeded.ts";
 
 /** A store, and what an operator may do with it between two processes. */

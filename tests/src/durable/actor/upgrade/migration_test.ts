@@ -11,7 +11,7 @@ import {
   type HostOptions,
   MemoryStore,
 } from "../../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { test } from "../../../../support/pure.ts";
 

@@ -10,7 +10,7 @@ import {
   type Migration,
   type Store,
 } from "../../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../../src/testing/mod.ts";
+import { ManualClock } from "../../../../../src/testing/spi.ts";
 
 export interface Release {
   readonly state?: object;

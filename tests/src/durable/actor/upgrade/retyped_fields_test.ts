@@ -4,7 +4,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ActorSystem } from "../../../../../mod.ts";
 import { DurableActor, Entities, entity, type Migration } from "../../../../../src/durable/mod.ts";
-import { checkHistories, ManualClock } from "../../../../../src/testing/mod.ts";
+import { checkHistories, ManualClock } from "../../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { engineOf } from "../../engines.ts";
 

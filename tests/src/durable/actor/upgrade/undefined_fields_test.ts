@@ -4,7 +4,7 @@ import { assertEquals } from "@std/assert";
 import { ActorSystem, type Message } from "../../../../../mod.ts";
 import { DurableActor, Entities, entity } from "../../../../../src/durable/mod.ts";
 import type { Migration, StoredFields } from "../../../../../src/durable/mod.ts";
-import { checkHistories } from "../../../../../src/testing/mod.ts";
+import { checkHistories } from "../../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../../support/audited.ts";
 import { Box, Boxes, open } from "../../collection/boxes.ts";
 

@@ -1,0 +1,143 @@
+/**
+ * The interface through which entities reach other nodes. The cluster implements it, and reads only the fields that
+ * route a request. So it imports nothing from `durable/`, whose types a program with only a cluster need not fetch.
+ * @module
+ */
+
+import type { Clock } from "../base/clock.ts";
+import type { SendOptions, TrySendResult } from "./addr.ts";
+import type { AskFate } from "./runtime/sending/ask.ts";
+import type { BlockedSender } from "./runtime/sending/sender.ts";
+import type { TellOrigin } from "./runtime/sending/waiter.ts";
+import type { AnyMessage } from "./message.ts";
+
+/** What the cluster knows of the values that it carries. `src/sharding/protocol/peers.ts` has their full types. */
+export interface Payloads {
+  readonly request:
+    | { readonly type: "deliver"; readonly stream: string; readonly message: AnyMessage }
+    | { readonly type: "operate"; readonly stream: string }
+    | { readonly type: "owns"; readonly kind: string; readonly index: number }
+    | { readonly type: "released"; readonly kind: string; readonly index: number };
+  readonly response: object;
+  readonly push: { readonly type: "updates" } | { readonly type: "left" };
+  readonly question: unknown;
+}
+
+/** The context of an incoming request. */
+export interface IncomingCall {
+  /** The time left for the reply, in milliseconds. */
+  readonly timeout: number;
+  /** Aborts when the sender stops waiting for the reply. */
+  readonly signal: AbortSignal;
+  /** Whether `signal` has aborted because the connection was lost, and not at the sender's wish. */
+  readonly isCutOff?: boolean;
+  /** Acknowledges that the message is in the mailbox, which frees capacity for the next one. */
+  readonly accepted: () => void;
+  /** Where the request has come from, which a search for a cycle of tells follows. */
+  readonly origin?: TellOrigin | undefined;
+  /** Whether the sender expects a reply. */
+  readonly isAsk: boolean;
+}
+
+/** Receives requests and membership changes. */
+export interface PeersListener<P extends Payloads = Payloads> {
+  /** Whether this node's entities have a store. Entities with and without a store are kept apart. */
+  readonly isStored: boolean;
+  /** Handles a request from another node. The reply to a tell is discarded. */
+  receive(request: P["request"], call: IncomingCall): Promise<P["response"]>;
+  /** Handles a feed update from another node. */
+  pushed(push: P["push"]): void;
+  /** Called when a node starts or stops hosting `kind` or, without `kind`, when a node's status changes. */
+  changed(kind?: string): void;
+  /** Called after a long pause of this node, and again if it learns that it `wasDown` meanwhile. */
+  woke(pause: { readonly wasDown: boolean }): void;
+  /** Called before this node leaves the cluster. The node waits until the promise settles or `timedOut` resolves. */
+  leaving(timedOut: Promise<void>): Promise<void>;
+}
+
+/** Options for a request to another node. */
+export interface AskOptions extends SendOptions {
+  readonly timeout: number;
+  /** The timeout to name in errors, if the request has waited, and `timeout` is only the rest. */
+  readonly wholeTimeout?: number | undefined;
+  /** Learns what has become of a request that times out or aborts. */
+  readonly onAbandoned?: ((fate: AskFate) => void) | undefined;
+  /** Whether an earlier request waits to be sent again. A new connection then fails this one as not delivered. */
+  readonly isBehind?: (() => boolean) | undefined;
+  /** The handler that waits for the response. */
+  readonly sender?: BlockedSender | undefined;
+  /** The handlers whose messages wait in the buffers of shards, as they do while a connection is full. */
+  readonly bufferedSenders?: ReadonlySet<BlockedSender> | undefined;
+  /** The target and message type to name in errors. */
+  readonly about: { readonly target: string; readonly messageType: string };
+}
+
+/** Messaging with the other nodes, and this node's view of the cluster's membership. */
+export interface Peers<P extends Payloads = Payloads> {
+  /** This node's id. */
+  readonly self: string;
+  /** A number that differs for each run of this node; undefined without a cluster. */
+  readonly selfRun?: number;
+  /** Whether this process has no cluster. A later process that takes a shard has then taken over the whole store. */
+  readonly isAlone: boolean;
+  /** Carries the questions about exclusive kinds; undefined without a cluster. */
+  readonly terms?: TermService<P["question"]>;
+  /** Converts addresses to data that any node can convert back; undefined without a cluster. */
+  readonly addresses?: NodeAddresses;
+  /**
+   * Sends a request, and waits for the reply. Without a reply, it rejects with a `MessageError` whose `outcome` says
+   * whether the request may have arrived.
+   */
+  ask(node: string, request: P["request"], options: AskOptions): Promise<P["response"]>;
+  /** Sends a one-way request, unless the connection is full. */
+  trySend(node: string, request: P["request"]): TrySendResult;
+  /** Sends a feed update, unless the connection is full. Updates and requests do not delay each other. */
+  push(node: string, push: P["push"]): TrySendResult;
+  /** Announces that this node hosts a kind. `version` ranks its code, and is greater than 0. */
+  offer(kind: string, version: number): void;
+  /** Announces that this node no longer hosts a kind. */
+  withdraw(kind: string): void;
+  /** The live nodes that host a kind, including this one, with their versions: 0 if a node announces none. */
+  hosts(kind: string): ReadonlyMap<string, number>;
+  /** The ids of the cluster's current and recent members. */
+  members(): readonly string[];
+  /** Whether a node is a current or recent member of the cluster. */
+  isMember(node: string): boolean;
+  /** A number that changes when a node restarts; undefined if nothing is known of it. */
+  runOf?(node: string): number | undefined;
+  /** How long a node may hold a lease while it is still joining the cluster, in milliseconds. */
+  joinMsMax?(node: string): number;
+  /** Whether a node is known to have stopped. A node that is merely unreachable may still serve others. */
+  hasEnded(node: string): boolean;
+  /** Stops receiving and sending. */
+  close(): void;
+}
+
+/** A node's answer, and the other members that it considers alive. */
+export interface TermReply<T = unknown> {
+  /** See {@linkcode TermService.askersOf}. */
+  readonly askers?: readonly string[];
+  readonly living: readonly string[];
+  readonly answer?: T;
+}
+
+/** Carries the questions between nodes. A _topic_ names a kind. */
+export interface TermService<Q = unknown> {
+  /** The functions that answer the questions to this node, by topic. */
+  readonly topics: Map<string, (question: Q) => unknown>;
+  /** The other members that have neither left nor been declared down. */
+  living(): readonly string[];
+  /** The clock of the node. */
+  clock(): Clock;
+  /** The living members that have asked this node about a topic. */
+  askersOf(topic: string): readonly string[];
+  /** Resolves with undefined if there is no reply. */
+  ask(node: string, topic: string, question: Q, options: SendOptions): Promise<TermReply | undefined>;
+}
+
+/** Converts between an actor's address and the data of its tag. */
+export interface NodeAddresses {
+  /** Returns `undefined` if the object is not an address, and throws if it is one that cannot travel. */
+  encode(part: object): object | undefined;
+  decode(data: unknown): object;
+}

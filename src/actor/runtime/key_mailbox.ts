@@ -1,0 +1,149 @@
+/**
+ * The mailbox of an actor by key. It outlives that actor: the key's next actor takes it over, with the messages that
+ * were sent to the key and with their waiting senders.
+ *
+ * Timers, notices and messages to `ctx.address` are an actor's _own_ entries, and stay behind. A stream cannot be
+ * searched, and an actor may stop after each message, so the own entries are listed apart, and their places in the
+ * stream are skipped later.
+ * @module
+ */
+
+import { Queue } from "../../base/data/queue.ts";
+import { WAITING_MAX } from "../../base/limits.ts";
+import type { Cell } from "./life/cell.ts";
+import { Mailbox } from "./mailbox.ts";
+import { isBelow } from "./sending/ask.ts";
+import { isWrapped, LocalEnvelope, type Queued, weightOf, type Wrapper } from "./sending/envelope.ts";
+import { Overflow } from "./sending/overflow.ts";
+import type { Waiter } from "./sending/waiter.ts";
+import { awaitedBy, isReleasable } from "./sending/waits.ts";
+
+/** Takes the turn of an entry that has stayed behind with an earlier actor. */
+const SKIPPED: LocalEnvelope = new LocalEnvelope(undefined, 0, undefined, { run() {}, isVoid: true, isTick: true });
+
+/** A mailbox that passes from each actor of a key to the next. */
+export class KeyMailbox extends Mailbox {
+  /** The actor that has the mailbox. */
+  owner: Cell;
+  /** How many owners in a row have ended before they took a message. Only declared, to save memory. */
+  declare failedStarts?: number;
+  /** How many owners in a row have failed without a success in between. Only declared too. */
+  declare failures?: number;
+  /** Whether the asks go back to their senders, who resend them to the key's next node. Only declared too. */
+  declare isReturned?: boolean;
+  /** Whether the key has given up these messages, so that they must not be resent either. Only declared too. */
+  declare hasEnded?: boolean;
+  /** Whether the owner must not take messages. Only declared too. */
+  declare isSuspended?: boolean;
+  /** How many own entries of earlier owners are still in the stream, before those of the owner. Only declared too. */
+  declare staleCount?: number;
+  #ownEntries: Queue<Queued> | undefined;
+  #keyTellCount = 0;
+
+  constructor(owner: Cell) {
+    super(owner.options, owner.loop);
+    this.owner = owner;
+  }
+
+  /** Whether a next actor would get any message. */
+  get hasKeyMessages(): boolean {
+    return this.queued > (this.staleCount ?? 0) + (this.#ownEntries?.length ?? 0) || this.waitingMessages > 0;
+  }
+
+  /** Whether the mailbox may hold tells to the key, which no sender would repeat. */
+  get hasKeyTells(): boolean {
+    return this.#keyTellCount > 0 || this.waitingMessages > 0;
+  }
+
+  /** A suspension does not hold up an actor that is stopping, as in a shutdown of its system. */
+  override get hasNext(): boolean {
+    return super.hasNext && (this.isSuspended !== true || this.owner.isStopping);
+  }
+
+  /** Ends a suspension, and wakes the owner as a read of the stream does. */
+  resume(): void {
+    this.isSuspended = false;
+    this.consumer.reading();
+    this.consumer.received();
+  }
+
+  override accept(entry: Queued, size: number = weightOf(entry)): void {
+    if (!isForKey(entry)) (this.#ownEntries ??= new Queue()).push(entry);
+    else if (entry.ask === undefined) this.#keyTellCount++;
+    super.accept(entry, size);
+  }
+
+  override take(): Queued {
+    const entry = super.take();
+    if (!isForKey(entry)) return this.#removeOwnEntry() ? entry : SKIPPED;
+    if (entry.ask === undefined) this.#keyTellCount--;
+    else entry.ask.bindToOwner();
+    return entry;
+  }
+
+  override clear(discard: (entry: Wrapper) => void): void {
+    super.clear((entry) => {
+      if (isForKey(entry) || this.#removeOwnEntry()) discard(entry);
+    });
+  }
+
+  /** Gives the mailbox to the key's next actor. The owner gets another one, with its own entries. */
+  passTo(next: Cell): void {
+    const previous = this.owner;
+    const own = new Mailbox(previous.options, previous.loop);
+    for (const entry of this.#ownEntries?.list() ?? []) own.accept(entry);
+    this.staleCount = (this.staleCount ?? 0) + own.queued;
+    this.#ownEntries = undefined;
+    const blockedTells = this.#separateWaiters(own);
+    const { waits, openAsks, taken, polls } = this;
+    previous.mailbox = Object.assign(own, { waits, openAsks, taken, polls });
+    next.mailbox = Object.assign(this, { waits: undefined, openAsks: undefined, taken: 0, polls: 0 });
+    this.owner = next;
+    this.consumer = next.loop;
+    this.senderQueueIfAny?.overflow?.passTo(next);
+    if (blockedTells.length > 0) this.liftBound(blockedTells);
+    this.senderQueueIfAny?.admit();
+  }
+
+  /**
+   * Lets tells exceed the bound until the owner takes a message. Call it while the owner waits for its predecessor,
+   * which may be their sender, or wait for their sender. Returns whether a further tell fits.
+   */
+  liftBound(waitingTells: readonly Waiter[] = []): boolean {
+    const overflow = Overflow.of(this.owner);
+    const left = (this.owner.options.maxWaiting ?? WAITING_MAX) - overflow.used;
+    overflow.release(waitingTells, { lastTurn: this.taken, left });
+    return left > 0;
+  }
+
+  /** Removes the oldest own entry from the count. Returns whether it belongs to the owner. */
+  #removeOwnEntry(): boolean {
+    const isStale = (this.staleCount ?? 0) > 0;
+    if (isStale) this.staleCount!--;
+    else this.#ownEntries?.shift();
+    return !isStale;
+  }
+
+  /**
+   * Turns away the senders that wait for the owner's address, and moves its waiting turns and released tells to `own`.
+   * Returns the tells to the key that keep the owner from ending. No waiter is visited for two owners.
+   */
+  #separateWaiters(own: Mailbox): Waiter[] {
+    const waiters: Waiter[] = [];
+    for (let at = this.senderQueueIfAny?.last; at !== undefined && !at.isInherited; at = at.previous) waiters.push(at);
+    const awaited = awaitedBy([this.owner]).add(this.owner);
+    const blockedTells: Waiter[] = [];
+    for (const waiter of waiters.reverse()) {
+      const { queued, from } = waiter;
+      if (!isForKey(queued)) {
+        if (waiter.isTurn || waiter.isDone) own.accept(queued);
+        waiter.leave("closed");
+      } else if (isReleasable(waiter) && (awaited.has(from!) || isBelow(from, this.owner))) blockedTells.push(waiter);
+    }
+    return blockedTells;
+  }
+}
+
+function isForKey(entry: Queued): entry is Wrapper & { readonly home: object } {
+  return isWrapped(entry) && (entry.ask ?? entry).home !== undefined;
+}

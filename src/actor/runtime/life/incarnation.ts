@@ -1,0 +1,344 @@
+/**
+ * One instance of an actor, from its factory to its `stopped`: a restart begins a new one.
+ * @module
+ */
+
+import type { Clock } from "../../../base/clock.ts";
+import { ContextClosedError } from "../../errors/errors.ts";
+import { UnhandledMessageError } from "../../errors/message_errors.ts";
+import { unhandledHint } from "../../../base/options/hint.ts";
+import { type LocalEnvelope, typeOf } from "../sending/envelope.ts";
+import type { AnyMessage } from "../../message.ts";
+import type { StreamHandler } from "../../streams.ts";
+import { EarlyItems } from "../running/early_items.ts";
+import { type StreamHost, StreamPump } from "../running/stream_pump.ts";
+import { SupervisorStrategy } from "../../supervision.ts";
+import { Timer, type TimerHost } from "../running/timer.ts";
+import { onAbort } from "../../../base/waiting/abort_listeners.ts";
+import { causeChainOf, isAbortBy, isBareAbort } from "../../../base/waiting/aborts.ts";
+import { ActorContext } from "./actor_context.ts";
+import type { Cell } from "./cell.ts";
+import { type EndReason, endReasonOf } from "./control_requests.ts";
+import { finishingsOf } from "./finishing.ts";
+import { CLASS_NAME, type DurableHooks } from "./durable_hooks.ts";
+import { type AnyActor, type AnyHandler, handlerOf } from "../running/dispatch.ts";
+import { originOfAbort } from "../reporting/drops.ts";
+import { abortAs, setOwner } from "../sending/sender.ts";
+import { type ListenerSignals, shareListeners } from "../../../base/waiting/shared_listeners.ts";
+import { asAbortReason } from "../reporting/own_aborts.ts";
+import { giveUpQuietly } from "../reporting/unhandled_asks.ts";
+
+/** Maps each abort reason to the actor whose signal aborted with it. */
+const reasons = new WeakMap<object, Cell>();
+
+/** Tracks which signal each abort listener is on, for the few incarnations that have a signal per turn. */
+const listenerSignals = new WeakMap<Incarnation, ListenerSignals>();
+
+/** Timers and streams have their method under this key. In Safari, a later polyfill would change `Symbol.dispose`. */
+const DISPOSE: typeof Symbol.dispose = Symbol.dispose;
+
+// The stages in which an incarnation ends.
+const OPEN = 0;
+const ABORTED = 1;
+
+/** The `ctx.signal` of one turn, which a `handlerTimeout` can abort without cancelling the work of other turns. */
+interface TurnSignal {
+  /** The number of the turn. */
+  readonly taken: number;
+  readonly timeout: AbortController;
+  readonly signal: AbortSignal;
+}
+
+/** The instance, its handlers, and everything that ends with it. */
+export class Incarnation implements TimerHost, StreamHost {
+  readonly actor: AnyActor;
+  /** Whether `started` was called. */
+  hasBegun = false;
+  /** Whether one of the instance's own handlers or hooks has failed, or `started` was aborted. */
+  hasFailed = false;
+  /** Whether `started` has returned: messages are handled only after that. */
+  hasStarted = false;
+  /** How many promises of `pipeToSelf` have not settled. */
+  pipes = 0;
+  /** How many reads of a `replyStream` have not settled. */
+  replyReads = 0;
+  readonly #cell: Cell;
+  #context: ActorContext | undefined;
+  #abort: AbortController | undefined;
+  #turnSignal: TurnSignal | undefined;
+  /** `ABORTED` once its signal has aborted; the reason once its timers and streams have ended too. */
+  #end: typeof OPEN | typeof ABORTED | EndReason = OPEN;
+  #held: Set<Disposable> | undefined;
+
+  /** Wraps the instance that the factory has returned. */
+  constructor(cell: Cell, actor: AnyActor) {
+    this.#cell = cell;
+    this.actor = actor;
+  }
+
+  /** The context that handlers get; created on first use. */
+  get context(): ActorContext {
+    return this.#context ??= new ActorContext(this.#cell, this);
+  }
+
+  /** The shared clock on which actors' timers run. */
+  get clock(): Clock {
+    return this.#cell.runtime.timers;
+  }
+
+  /** Whether the actor waits for the promise of a handler or hook. */
+  get isBusy(): boolean {
+    return this.#cell.isBusy;
+  }
+
+  /** Aborts when a stop or a restart is requested, or the current handler times out. */
+  get signal(): AbortSignal {
+    return this.#resumesAfterTimeout ? this.#signalOfTurn().signal : this.ownSignal;
+  }
+
+  get #resumesAfterTimeout(): boolean {
+    const { handlerTimeout = Infinity, strategy } = this.#cell.options;
+    return handlerTimeout !== Infinity && strategy === SupervisorStrategy.resume;
+  }
+
+  #signalOfTurn(): TurnSignal {
+    const taken = this.#cell.mailboxIfAny?.taken ?? 0;
+    if (this.#turnSignal?.taken === taken) return this.#turnSignal;
+    const timeout = new AbortController();
+    const signal = AbortSignal.any([this.ownSignal, timeout.signal]);
+    setOwner(signal, this.#cell);
+    // A later turn may remove a listener, or add it again, through its own `ctx.signal`.
+    const signals = listenerSignals.get(this) ?? new WeakMap();
+    listenerSignals.set(this, signals);
+    shareListeners(signal, signals);
+    return this.#turnSignal = { taken, timeout, signal };
+  }
+
+  /** Aborts when a stop or a restart is requested, but not for a handler after whose timeout the actor resumes. */
+  get ownSignal(): AbortSignal {
+    if (this.#abort === undefined) {
+      this.#abort = new AbortController();
+      setOwner(this.#abort.signal, this.#cell);
+      if (this.#end !== OPEN) this.#abort.abort(this.#abortReason());
+    }
+    return this.#abort.signal;
+  }
+
+  /**
+   * Whether the actor can resume after a failure. It cannot if `started` failed, or if its signal has aborted.
+   */
+  get canResume(): boolean {
+    return this.hasStarted && this.#end === OPEN;
+  }
+
+  /** Whether the instance was asked to stop or restart. */
+  get isAborted(): boolean {
+    return this.#end !== OPEN;
+  }
+
+  /** Whether the instance's timers, streams and context are closed. */
+  get isClosed(): boolean {
+    return typeof this.#end === "string";
+  }
+
+  get endReason(): EndReason | undefined {
+    return typeof this.#end === "string" ? this.#end : undefined;
+  }
+
+  /** Whether the instance has a piped promise, or has had timers or attached streams. */
+  get hasBackgroundWork(): boolean {
+    return this.pipes > 0 || this.#held !== undefined;
+  }
+
+  /** The attached streams, which {@linkcode close} would cancel. */
+  get streams(): StreamPump<unknown>[] {
+    if (this.#held === undefined) return [];
+    return [...this.#held].filter((resource) => resource instanceof StreamPump);
+  }
+
+  /** Whether a `runLater` is pending. That holds off the idle timeout, but not a drain or `whenIdle`. */
+  get awaitsTimer(): boolean {
+    for (const resource of this.#held ?? []) if (resource instanceof Timer && !resource.everyMs) return true;
+    return false;
+  }
+
+  /** Whether the actor is stopping, draining or restarting. */
+  get isEnding(): boolean {
+    return this.isAborted || this.#cell.isStopping;
+  }
+
+  /**
+   * Whether an unhandled stream item is reported as lost. Disposing of a stream or a plain stop drops it on purpose.
+   */
+  get reportsLostItems(): boolean {
+    return this.isClosed && originOfAbort(this.#cell) !== "stop";
+  }
+
+  /** The handler of a message, if the actor has one. */
+  handlerOf(message: AnyMessage): AnyHandler | undefined {
+    return handlerOf(this.actor, message.type);
+  }
+
+  /** Handles a message that the actor sent to itself. */
+  handle(message: AnyMessage): unknown {
+    const handler = this.handlerOf(message);
+    if (handler === undefined) throw unhandled(this.#cell.id, message);
+    return handler.call(this.actor, message, this.context);
+  }
+
+  startTimer(message: AnyMessage, ms: number, everyMs?: number): Timer {
+    this.check("start a timer");
+    if (typeof message?.type !== "string") {
+      throw new TypeError("Cannot start a timer: its message must be an object with a string `type`");
+    }
+    const timer = new Timer(this, message, ms, everyMs);
+    this.#hold(timer);
+    return timer;
+  }
+
+  /** Attaches a stream. */
+  addStream<T>(items: ReadableStream<T> | AsyncIterable<T>, handler: StreamHandler<T>): Disposable {
+    this.check("attach a stream");
+    const pump = new StreamPump(this, items, handler);
+    this.#hold(pump);
+    return pump;
+  }
+
+  /** Throws when the incarnation has ended. */
+  check(action: string): void {
+    if (this.isClosed) throw this.#closedError(action);
+  }
+
+  /** Queues a turn of a timer or stream. Ignored after a stop request, or a drain might never finish. */
+  push(envelope: LocalEnvelope): void {
+    if (!this.#cell.isStopping) this.#cell.push(envelope);
+  }
+
+  /** Whether a drain may pause the actor's timers and streams. */
+  get mayPauseSources(): boolean {
+    return this.#cell.runtime.finishings !== undefined;
+  }
+
+  /** Returns true if a timer or stream has to pause for a drain. `resume` is called if it may continue. */
+  pauseSource(resume: () => void): boolean {
+    return finishingsOf(this.#cell).some((finishing) => finishing.pause(this.#cell, resume));
+  }
+
+  /** Queues a stream item. This is also allowed during a drain, because the stream reads no further items. */
+  pushItem(envelope: LocalEnvelope, pump: Disposable): void {
+    const cell = this.#cell;
+    if (cell.isAlive) (cell.mailbox.earlyItems ??= new EarlyItems(cell)).add(envelope, pump);
+    if (cell.loop.stop?.drain !== false) cell.push(envelope);
+  }
+
+  /** Records an item of a stream as a dead letter. */
+  dropItem(item: unknown): void {
+    const message = { type: "(stream item)", item };
+    this.#cell.dropTell(message, "abandoned");
+  }
+
+  /** Forgets a timer or a stream that has finished. */
+  forget(resource: Disposable): void {
+    this.#held?.delete(resource);
+  }
+
+  /** Reports an error from outside any turn, unless it is the signal's abort reason. */
+  report(error: unknown, remedy?: string): void {
+    if (!this.isAbortReason(error)) this.#cell.survive({ error, isKnown: false, remedy });
+  }
+
+  /** Whether `error` says that this incarnation's signal has aborted. */
+  isAbortReason(error: unknown): boolean {
+    return isAbortBy(this.#abort?.signal, error) || isAbortBy(this.#turnSignal?.timeout.signal, error);
+  }
+
+  /** Waits on the clock of the system; rejects when the signal aborts. */
+  sleep(ms: number): Promise<void> {
+    const { clock, signal } = this;
+    return new Promise<void>((resolve, reject) => {
+      if (signal.aborted) return reject(signal.reason);
+      const timer = clock.schedule(ms, () => {
+        stopListening();
+        resolve();
+      });
+      const stopListening = onAbort(signal, () => {
+        timer.cancel();
+        reject(signal.reason);
+      });
+    });
+  }
+
+  /** Aborts `ctx.signal` on a stop or restart request, so that handlers can cancel their I/O. */
+  abort(): void {
+    if (this.#end !== OPEN) return;
+    this.#end = ABORTED;
+    if (this.#abort !== undefined) abortAs(this.#cell, this.#abort, this.#abortReason());
+  }
+
+  /** A handler has timed out: aborts its signal, and with it the incarnation unless that is going to resume. */
+  abortLateHandler(): void {
+    if (!this.#resumesAfterTimeout) return this.abort();
+    const reason = this.#abortReason("has a handler that exceeded its handlerTimeout");
+    abortAs(this.#cell, this.#signalOfTurn().timeout, reason);
+  }
+
+  /** Discards the aborted per-turn signal, once the handler that timed out has settled. */
+  forgetLateHandler(): void {
+    this.#turnSignal = undefined;
+  }
+
+  /** Ends timers and streams, and makes further use of the context an error. */
+  close(): void {
+    this.abort();
+    this.#end = endReasonOf(this.#cell.loop.stop);
+    this.#held?.forEach((resource) => resource[DISPOSE]());
+  }
+
+  #hold(resource: Disposable): void {
+    (this.#held ??= new Set()).add(resource);
+  }
+
+  #abortReason(why = "is stopping or restarting"): ContextClosedError {
+    const reason = new ContextClosedError(`Aborted by ctx.signal: ${this.#cell.id} ${why}`);
+    reasons.set(reason, this.#cell);
+    // A promise may reject with this reason while the handler awaits another one. That must not end the process.
+    giveUpQuietly(reason);
+    return asAbortReason(reason, "actor");
+  }
+
+  #closedError(action: string): ContextClosedError {
+    return new ContextClosedError(`Cannot ${action}: this instance of ${this.#cell.id} has ended or is stopping`);
+  }
+}
+
+/** Whether `error` says that the signal of one of this actor's incarnations has aborted. */
+export function wasToldToEnd(cell: Cell, error: unknown): boolean {
+  if (causeChainOf(error).some((cause) => reasons.get(cause) === cell)) return true;
+  return cell.loop.incarnation?.isAbortReason(error) ?? isBareAbort(error);
+}
+
+/** The name of the class of an actor. A class may have a `static name` of its own: a method, or anything else. */
+export function classNameOf(
+  actorClass: { readonly name: unknown } | undefined,
+  { [CLASS_NAME]: given }: DurableHooks = {},
+): string {
+  if (given !== undefined) return given;
+  try {
+    const name = actorClass?.name;
+    return typeof name === "string" && name !== "" ? name : "Actor";
+  } catch {
+    return "Actor"; // A getter may throw.
+  }
+}
+
+/** The error of a message that nothing handles. */
+export function unhandled(target: string, message: AnyMessage): UnhandledMessageError {
+  const messageType = typeOf(message);
+  return new UnhandledMessageError(
+    `Cannot handle a message of type "${messageType}": ${target} has no handler for it${unhandledHint(messageType)}`,
+    {
+      target,
+      messageType,
+    },
+  );
+}

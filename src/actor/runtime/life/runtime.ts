@@ -1,0 +1,57 @@
+/**
+ * What all cells of a system share.
+ * @module
+ */
+
+import type { Clock } from "../../../base/clock.ts";
+import type { Events } from "../../events.ts";
+import type { Registry } from "../registry.ts";
+import type { ActorSystem } from "../../system.ts";
+import type { Cell } from "./cell.ts";
+import type { Finishing } from "./finishing.ts";
+import type { Children } from "./children.ts";
+import type { Deadlines } from "../../../base/waiting/deadlines.ts";
+import type { Instrument } from "../reporting/instrument.ts";
+import type { Reports } from "../reporting/reports.ts";
+import type { Scheduler } from "../running/scheduler.ts";
+import type { StuckTells } from "../sending/stuck_tells.ts";
+
+/** The internal state of a system. */
+export interface Runtime {
+  readonly system: ActorSystem;
+  readonly clock: Clock;
+  /** The clock for actors' timers, which scales to very many of them. */
+  readonly timers: Clock;
+  /** The deadlines of asks and waits. */
+  readonly deadlines: Deadlines;
+  /** Logs the group restarts that wait for a full mailbox. */
+  readonly stuckTells: StuckTells;
+  /** Runs the actors, and makes them yield to the event loop. */
+  readonly scheduler: Scheduler;
+  /** The event stream. */
+  readonly events: Events;
+  /** Passes failures to `onUnobservedFailure`. */
+  readonly reports: Reports;
+  /** The telemetry hooks that were set when the system was created. */
+  readonly instrument: Instrument | undefined;
+  /** The registered names. */
+  readonly registry: Registry;
+  /** The top-level actors. */
+  readonly topLevel: Children;
+  /** The default timeout of an ask, in milliseconds. */
+  readonly askTimeoutMs: number;
+  /** The drains that are in their first phase, by the root of their subtree; undefined while there is none. */
+  finishings: Map<Cell | undefined, Finishing[]> | undefined;
+  /** The time in milliseconds for each handler of a draining actor without a `stopTimeout`. A shutdown may raise it. */
+  drainHandlerMs: number;
+  /** Set once the shutdown of a thread has let the actors finish, so that closing its entities does not wait again. */
+  hasFinishedWork?: true;
+  /** Whether a shutdown has timed out, so that handlers are abandoned at once. */
+  isForced: boolean;
+  /** Whether `await using` has shut the system down. */
+  isDisposed: boolean;
+  /** How many cells have not ended. */
+  living: number;
+  /** Numbers the actors that have no name. */
+  nextSerial(): number;
+}

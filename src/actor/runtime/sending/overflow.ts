@@ -1,0 +1,143 @@
+/**
+ * Keeps a cycle of tells moving.
+ *
+ * A tell that waits in a cycle is _released_: its sender gets "sent" and continues, while the message keeps its place
+ * among the waiting senders. So the order of messages stays, and senders outside the cycle keep their backpressure. The
+ * released tells are the mailbox's _overflow_. A cycle that has reached the overflow's ceiling, and then stands still,
+ * loses a tell.
+ *
+ * `deadlocks.ts` finds the cycles within a thread, `suspected_cycles.ts` does so without async contexts, and
+ * `remote/outbox/cycle_search.ts` finds those that pass through other nodes.
+ * @module
+ */
+
+import { OVERFLOW_MAX, STANDSTILL_MS, STUCK_AFTER_MS, WAITING_MAX } from "../../../base/limits.ts";
+import { MailboxFullError } from "../../errors/message_errors.ts";
+import type { Cell } from "../life/cell.ts";
+import { enveloped, typeOf } from "./envelope.ts";
+import { warnOfDeadlock } from "./stuck_tells.ts";
+import type { Waiter } from "./waiter.ts";
+import { describeCycle, isInDeadlock, isReleasable } from "./waits.ts";
+
+/** Lets the further tells of a sender in a cycle be released at once, without another search. */
+export interface Pass {
+  /** The sending actor, or the channel of a remote sender. Without it, the pass is for every sender. */
+  readonly sender?: object | undefined;
+  /** The receiver's last turn in which the pass is valid. */
+  readonly lastTurn: number;
+  /** How many more tells the pass is valid for. */
+  left: number;
+}
+
+/** The released tells of one mailbox, and who may add to them. */
+export class Overflow {
+  /** The weight of the released tells. */
+  used = 0;
+  /** How many of them the actor has sent to itself. */
+  #own = 0;
+  #cell: Cell;
+  readonly #passes: Map<object | undefined, Pass> = new Map();
+  #passesTurn = -1;
+  /** The turn in which a cycle was found at the ceiling, and when. */
+  #stuck: { readonly turn: number; readonly since: number; refusal?: string } | undefined;
+  /** Whether a tell was refused since the overflow was last empty. */
+  #hasRefused = false;
+
+  constructor(cell: Cell) {
+    this.#cell = cell;
+  }
+
+  /** The overflow of an actor's mailbox, created on first use. */
+  static of(cell: Cell): Overflow {
+    return cell.mailbox.senderQueue.overflow ??= new Overflow(cell);
+  }
+
+  /** Follows the mailbox to the next actor of its key, whose turns are counted anew. */
+  passTo(cell: Cell): void {
+    this.#cell = cell;
+    this.#own = 0;
+    this.#passes.clear();
+    this.#stuck = undefined;
+  }
+
+  /** Releases the waiting tells of a cycle, oldest first, and gives their sender a pass. */
+  release(tells: readonly Waiter[], pass: Pass): void {
+    const { taken } = this.#cell.mailbox;
+    if (this.#passesTurn !== taken) {
+      for (const [sender, { lastTurn }] of this.#passes) if (lastTurn < taken) this.#passes.delete(sender);
+    }
+    this.#passesTurn = taken;
+    this.#passes.set(pass.sender, pass);
+    for (const tell of tells) if (!tell.isDone && this.fits(tell)) this.#release(tell);
+  }
+
+  /** Whether a tell stays within the ceiling. Tells of an actor to itself may be a feed, which needs backpressure. */
+  fits(tell: Waiter): boolean {
+    const { maxWaiting } = this.#cell.options;
+    if (maxWaiting !== undefined) return this.used < maxWaiting;
+    return this.used < OVERFLOW_MAX && (tell.from !== this.#cell || this.#own < WAITING_MAX);
+  }
+
+  /** Whether a new tell will be released at once. */
+  admits(tell: Waiter): boolean {
+    return this.#passOf(tell) !== undefined && this.fits(tell);
+  }
+
+  /** Releases a tell that has begun to wait, if its sender has a pass. */
+  apply(tell: Waiter): void {
+    const pass = this.#passOf(tell);
+    if (pass === undefined) return;
+    if (this.fits(tell)) {
+      pass.left--;
+      this.#release(tell);
+    } else if (tell.origin !== undefined && this.#stuck?.turn === this.#cell.mailbox.taken) {
+      // A local tell waits for the next search instead, or a loop that retries it would block the event loop.
+      if (this.#stuck.refusal !== undefined) refuse(tell, this.#stuck.refusal);
+    }
+  }
+
+  /**
+   * Refuses the tells of a cycle that is at the ceiling, once it has stood still for so long that it is not just a slow
+   * handler. Returns how many milliseconds are left until then. A tell with a timeout is left to that timeout.
+   */
+  refuseIfStuck(tells: readonly Waiter[], cycle: readonly Pick<Cell, "id">[]): number {
+    const { id, mailbox: { taken: turn }, runtime: { clock } } = this.#cell;
+    if (this.#stuck?.turn !== turn) this.#stuck = { turn, since: clock.now() };
+    const leftMs = this.#stuck.since + (this.#hasRefused ? STANDSTILL_MS : STUCK_AFTER_MS) - clock.now();
+    if (leftMs > 0 || !tells.some(isReleasable)) return leftMs;
+    const refusal = `${id} cannot hold more tells of the cycle ${describeCycle(cycle)}. Let an actor call its own ` +
+      "method instead of telling itself, send the results to a second actor, or raise maxWaiting";
+    if (!this.#hasRefused) warnOfDeadlock(this.#cell, id, refusal);
+    this.#hasRefused = true;
+    this.#stuck.refusal = refusal;
+    for (const tell of tells) if (isReleasable(tell)) refuse(tell, refusal);
+    return 0;
+  }
+
+  /** Called when a released tell has left the waiting senders. */
+  remove(tell: Waiter): void {
+    this.used -= tell.overflowWeight!;
+    if (tell.from === this.#cell) this.#own--;
+    if (this.used === 0) this.#hasRefused = false;
+  }
+
+  #passOf({ from, origin, isForRoom }: Waiter): Pass | undefined {
+    const isMember = from === undefined || isInDeadlock(from);
+    const pass = (isMember ? this.#passes.get(origin?.channel ?? from) : undefined) ?? this.#passes.get(undefined);
+    return isForRoom && pass !== undefined && pass.left > 0 && pass.lastTurn >= this.#cell.mailbox.taken
+      ? pass
+      : undefined;
+  }
+
+  #release(tell: Waiter): void {
+    tell.overflowWeight = this.#cell.options.maxWaiting === undefined ? tell.origin?.weight ?? 1 : 1;
+    this.used += tell.overflowWeight;
+    if (tell.from === this.#cell) this.#own++;
+    tell.senderQueue!.letContinue(tell);
+  }
+}
+
+function refuse(tell: Waiter, text: string): void {
+  const about = { target: tell.to.id, messageType: typeOf(enveloped(tell.queued).message) };
+  tell.leave("full", new MailboxFullError(text, about));
+}

@@ -1,0 +1,113 @@
+/**
+ * Ties the streams in a reply to its ask, as `fetch` does with a body. The ask's signal aborts them, and those of a
+ * reply that no caller awaits are cancelled.
+ *
+ * A local reply is not encoded, so its streams have to be searched for. The search is limited, because a reply may be
+ * a large part of its actor's state, which costs nothing to pass.
+ * @module
+ */
+
+import { webStreams } from "../../../base/platform/web_streams.ts";
+import { onAbort } from "../../../base/waiting/abort_listeners.ts";
+import { ignore } from "../../../base/waiting/ignore.ts";
+
+/** How many levels of plain objects and arrays are searched: enough for `{ files: [{ stream }] }`. */
+const DEPTH_MAX = 3;
+
+/** The search leaves an array after this many elements in a row without a stream. */
+const ELEMENTS_MAX = 8;
+
+/** An object with more fields is a table. Listing its keys is slow, so it is searched once if it has no stream. */
+const FIELDS_MAX = 256;
+
+const tables: WeakSet<object> = new WeakSet();
+
+/** Cancels the source of a stream that the program has dropped, which also removes its abort listener. */
+let dropped: FinalizationRegistry<() => void> | undefined;
+
+/**
+ * Cancels the streams of a reply that no caller awaits. They stay locked, or an actor that returns one again would
+ * deliver an empty stream.
+ */
+export function cancelStreamsIn(reply: unknown): void {
+  mapStreams(reply, DEPTH_MAX, cancelled);
+}
+
+/** Returns the reply with streams that fail, and cancel their sources, when `signal` aborts. */
+export function withAbortableStreams(reply: unknown, signal: AbortSignal): unknown {
+  return mapStreams(reply, DEPTH_MAX, (stream) => abortable(stream, signal));
+}
+
+/** Replaces the unlocked streams in a value. Copies the objects around them, which the actor may still use. */
+function mapStreams(value: unknown, depth: number, replace: (stream: ReadableStream) => ReadableStream): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  try {
+    if (value instanceof webStreams().ReadableStream) return value.locked ? value : replace(value);
+    const isArray = Array.isArray(value);
+    if (depth === 0 || tables.has(value) || !(isArray || Object.getPrototypeOf(value) === Object.prototype)) {
+      return value;
+    }
+    let copy: object | undefined;
+    let misses = 0;
+    for (const key of isArray ? value.keys() : Object.keys(value)) {
+      // A getter is not called, because it may open something.
+      const part = Object.getOwnPropertyDescriptor(value, key)?.value;
+      const mapped = mapStreams(part, depth - 1, replace);
+      if (!Object.is(mapped, part)) {
+        copy ??= isArray ? [...value] : { ...value };
+        Reflect.set(copy, key, mapped);
+        misses = 0;
+      } else if (++misses === ELEMENTS_MAX && isArray) break;
+    }
+    if (copy === undefined && misses > FIELDS_MAX) tables.add(value);
+    return copy ?? value;
+  } catch {
+    return value; // A proxy may throw on any access.
+  }
+}
+
+function cancelled(stream: ReadableStream): ReadableStream {
+  stream.getReader().cancel().catch(ignore("No caller is left to get the error"));
+  return stream;
+}
+
+/** Unlike a pipe, the result reads nothing ahead, and is a byte stream if its source is one. */
+function abortable(source: ReadableStream, signal: AbortSignal): ReadableStream {
+  const { ReadableStream } = webStreams();
+  // The caller may need the methods of a subclass.
+  if (source.constructor !== ReadableStream) return source;
+  const type = isByteStream(source) ? "bytes" : undefined;
+  const reader = source.getReader();
+  // This does not refer to the new stream, so a signal that lives long does not keep a dropped reply.
+  const cancel = () => reader.cancel(signal.reason).catch(ignore("A reader gets the abort instead"));
+  const stopListening = onAbort(signal, cancel);
+  reader.closed.then(stopListening, stopListening);
+  const stream = new ReadableStream({
+    type: type as undefined,
+    async pull(controller): Promise<void> {
+      const { done, value } = await reader.read();
+      signal.throwIfAborted();
+      if (!done) return controller.enqueue(value);
+      controller.close();
+      (controller as Partial<ReadableByteStreamController>).byobRequest?.respond(0);
+    },
+    cancel: (reason) => reader.cancel(reason),
+  }, { highWaterMark: 0 });
+  if (typeof FinalizationRegistry === "function") {
+    (dropped ??= new FinalizationRegistry(call)).register(stream, cancel);
+  }
+  return stream;
+}
+
+function call(callback: () => void): void {
+  callback();
+}
+
+function isByteStream(stream: ReadableStream): boolean {
+  try {
+    stream.getReader({ mode: "byob" }).releaseLock();
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * Backpressure: the senders that wait in front of a full mailbox.
+ * @module
+ */
+
+import { WAITING_MAX } from "../../../base/limits.ts";
+import { Burst } from "../../../base/waiting/burst.ts";
+import type { Mailbox } from "../mailbox.ts";
+import type { Resumable } from "../running/scheduler.ts";
+import { TracedEnvelope } from "./envelope.ts";
+import type { Overflow } from "./overflow.ts";
+import type { Waiter } from "./waiter.ts";
+
+/**
+ * The waiting senders of one mailbox, and the turns of the runtime that came after them: a doubly linked list, so that
+ * leaving from the middle costs nothing.
+ */
+export class WaitingSenders implements Resumable {
+  /** How many senders are waiting. Turns are not counted: an actor with many timers must not refuse senders. */
+  senders = 0;
+  /** The total size of the waiting messages. */
+  size = 0;
+  /** The waiter that is admitted next. */
+  first: Waiter | undefined;
+  /** The newest waiter. */
+  last: Waiter | undefined;
+  /** See {@linkcode Resumable}. */
+  isPaused = false;
+  /** The tells that were released from a cycle; undefined until there has been one. */
+  overflow: Overflow | undefined;
+  #burst: Burst | undefined;
+  readonly #mailbox: Mailbox;
+  readonly #waitingMax: number | undefined;
+  #ready: PromiseWithResolvers<void> | undefined;
+  /** How many released tells are in the queue. Their senders have continued, and do not count as waiting. */
+  #released = 0;
+  /** How many of those were released for a restart. */
+  #releasedForRestart = 0;
+
+  /** Creates an empty queue; `waitingMax` is the option `maxWaiting`. */
+  constructor(mailbox: Mailbox, waitingMax: number | undefined) {
+    this.#mailbox = mailbox;
+    this.#waitingMax = waitingMax;
+  }
+
+  /** Whether senders are waiting although the mailbox has capacity, because they are admitted in batches. */
+  get owesRoom(): boolean {
+    return this.first !== undefined && this.#mailbox.room > 0;
+  }
+
+  /** How many messages are in the queue, including released tells. */
+  get messages(): number {
+    return this.senders + this.#released;
+  }
+
+  /** Resolves when the mailbox has room again, or closes. */
+  get ready(): Promise<void> {
+    return (this.#ready ??= Promise.withResolvers<void>()).promise;
+  }
+
+  /**
+   * Lets a sender wait for room; false if too many are waiting. Unless `maxWaiting` is set, a burst may exceed the
+   * bound, and an actor that waits for nothing else always may wait.
+   */
+  wait(waiter: Waiter): boolean {
+    if (this.senders < (this.#waitingMax ?? WAITING_MAX)) this.#burst = undefined;
+    else if (!this.#mayExceedBound(waiter)) return false;
+    this.add(waiter);
+    return true;
+  }
+
+  /** Called after a dequeue. Waking senders one by one is slow, so they wait until half of the mailbox is free. */
+  roomFreed(): void {
+    const mailbox = this.#mailbox;
+    if (2 * mailbox.used <= mailbox.capacity) this.admit();
+    if (this.#ready !== undefined && mailbox.hasRoom) this.#tellReady();
+  }
+
+  /** Admits as many waiters as fit into the mailbox. Returns whether capacity is left. */
+  admit(): boolean {
+    while (this.first !== undefined && (this.first.isTurn || this.#mailbox.room > 0)) this.#letIn(this.first);
+    return this.#mailbox.room > 0;
+  }
+
+  /** Called by the scheduler to fill mailbox capacity that would stay unused during a long handler. */
+  resume(): void {
+    this.admit();
+  }
+
+  /** Refuses the senders. Turns of the runtime and released tells that were waiting among them are accepted. */
+  turnAway(): void {
+    for (let waiter = this.first; waiter !== undefined; waiter = this.first) {
+      if (waiter.isTurn || waiter.isDone) this.#letIn(waiter);
+      else waiter.leave("closed");
+    }
+    this.#tellReady();
+  }
+
+  /**
+   * Releases a tell that holds up a restart; false if too many were released. Senders that start have a reserve,
+   * because no stop timeout would end their wait.
+   */
+  release(waiter: Waiter): boolean {
+    const reserve = waiter.from!.loop.incarnation?.isEnding ? 0 : WAITING_MAX;
+    if (this.#releasedForRestart >= (this.#waitingMax ?? WAITING_MAX) + reserve) return false;
+    this.#releasedForRestart++;
+    this.letContinue(waiter);
+    return true;
+  }
+
+  /** Lets the sender of a tell continue, while the tell keeps its place. */
+  letContinue(waiter: Waiter): void {
+    this.#released++;
+    this.senders--;
+    waiter.settle("sent");
+  }
+
+  /** Appends a waiter to the queue. */
+  add(waiter: Waiter): void {
+    waiter.senderQueue = this;
+    waiter.previous = this.last;
+    if (this.last === undefined) this.first = waiter;
+    else this.last.next = waiter;
+    this.last = waiter;
+    if (!waiter.isTurn) this.senders++;
+    this.size += waiter.size;
+  }
+
+  /** Removes a waiter from any position. */
+  remove(waiter: Waiter): void {
+    const { previous, next } = waiter;
+    if (previous === undefined) this.first = next;
+    else previous.next = next;
+    if (next === undefined) this.last = previous;
+    else next.previous = previous;
+    waiter.senderQueue = waiter.previous = waiter.next = undefined;
+    if (waiter.isDone) this.#removeReleased(waiter);
+    else if (!waiter.isTurn) this.senders--;
+    // The sizes may be fractions: an empty queue must not keep their rounding errors.
+    this.size = this.first === undefined ? 0 : this.size - waiter.size;
+  }
+
+  #removeReleased(waiter: Waiter): void {
+    this.#released--;
+    if (waiter.overflowWeight === undefined) this.#releasedForRestart--;
+    else this.overflow!.remove(waiter);
+  }
+
+  #mayExceedBound(waiter: Waiter): boolean {
+    if (this.overflow?.admits(waiter)) return true;
+    if (this.#waitingMax !== undefined) return false;
+    if (waiter.isOnlyWait) return true;
+    this.#burst ??= new Burst(waiter.to.runtime.clock);
+    return this.#burst.admits((this.senders + 1) / WAITING_MAX);
+  }
+
+  #letIn(waiter: Waiter): void {
+    const { queued, size } = waiter;
+    this.#mailbox.accept(queued, size);
+    if (queued instanceof TracedEnvelope) queued.trace.admitted();
+    waiter.leave("sent");
+  }
+
+  #tellReady(): void {
+    this.#ready?.resolve();
+    this.#ready = undefined;
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * The options that select workflows, for `cinema list` and for the repairs of many workflows.
+ * @module
+ */
+
+import { unixMs } from "../../../src/base/clock.ts";
+import { STATUSES } from "../../store/runs.ts";
+import type { Arguments } from "../arguments.ts";
+import type { Option } from "../command.ts";
+import { UsageError } from "../errors.ts";
+import type { Filter } from "../targets/target.ts";
+
+/** The options of a filter. */
+export const FILTER_OPTIONS: Readonly<Record<string, Option>> = {
+  status: { value: "status", isRepeatable: true, help: `One or more of ${STATUSES.join(", ")}` },
+  tag: { value: "name=value", isRepeatable: true, help: "Only workflows with this tag; can be repeated" },
+  since: { value: "time", help: "Only those started since then: an age such as 2h, or a date such as 2026-12-25" },
+  until: { value: "time", help: "Only those started before then" },
+  failing: { help: "Only those with a step that is being retried" },
+  paused: { help: "Only those that are paused" },
+  error: { value: "text", help: "Only those whose error contains this text, in any letter case" },
+};
+
+/** The names of those options. */
+export const FILTERS: readonly string[] = Object.keys(FILTER_OPTIONS);
+
+/** Reads and checks the filter. */
+export function filterOf(args: Arguments): Filter {
+  const status = args.all("status").flatMap((list) => list.split(",")).map((given) => {
+    const known = STATUSES.find((status) => status === given);
+    if (known !== undefined) return known;
+    const advice = given === "failing" || given === "paused" ? `. Use --${given} for that` : "";
+    throw new UsageError(`--status must be one of ${STATUSES.join(", ")}, but is ${JSON.stringify(given)}${advice}`);
+  });
+  const tags = args.all("tag").map((tag) => {
+    const at = tag.indexOf("=");
+    if (at < 1) throw new UsageError(`--tag must be written as name=value, but is ${JSON.stringify(tag)}`);
+    return [tag.slice(0, at), tag.slice(at + 1)] as const;
+  });
+  if (new Map(tags).size < tags.length) throw new UsageError("Each tag can be given only once");
+  const [since, until] = ["since", "until"].map((name) => args.time(name, unixMs()));
+  if (Number(since) >= Number(until)) {
+    throw new UsageError("--since must be earlier than --until, as in --since 2h --until 1h");
+  }
+  const error = args.text("error");
+  if (error?.trim() === "") throw new UsageError("--error is blank, and would match nearly any error");
+  return {
+    error,
+    status: status.length === 0 ? undefined : status,
+    tags: Object.fromEntries(tags),
+    since,
+    until,
+    isFailing: args.has("failing") || undefined,
+    isPaused: args.has("paused") || undefined,
+  };
+}

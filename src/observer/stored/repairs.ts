@@ -1,0 +1,207 @@
+/**
+ * The route that changes something: for one workflow, delivery or schedule, or for all workflows that match a filter.
+ * @module
+ */
+
+import { Rejection } from "../../../mod.ts";
+import { codeOf, entity, ONLY_IF, workflow } from "../../../src/durable/spi.ts";
+import { copyOf } from "../../actor/spi.ts";
+import { LOOKS_PER_LINE, MATCHES_MAX, READ_TIMEOUT_MS, REPAIR_ERRORS_MAX, REPAIRS_AT_ONCE } from "../limits.ts";
+import { errorText } from "../shown_text.ts";
+import { ACTIONS, type Ref } from "./actions.ts";
+import type { KindFinder, ReachedKind } from "./inventory.ts";
+import type { Disclosure } from "./disclosure.ts";
+import type { RepairProgress } from "./documents.ts";
+import { Filter, FILTER_NAMES } from "./filter.ts";
+import { HoldTally } from "./holds.ts";
+import { quoted, RequestFields, RouteError, straySpaceIn, withHint } from "./query.ts";
+import { changeOnce, keysOfFirstAttempt } from "./repeated_repairs.ts";
+import { RepairOrder } from "./stop_order.ts";
+import type { Progress } from "./taken_requests.ts";
+import { unknownWorkflow } from "./workflows.ts";
+
+/** The memory that a bulk repair needs for a key besides its text, in characters of the same size. */
+const KEY_OVERHEAD_LENGTH = 64;
+
+/** The result of an action on one workflow, actor or schedule. */
+export const ONE_CHANGED: RepairProgress = { total: 1, changed: 1, unchanged: 0, failed: 0, errors: [], isOver: true };
+
+/**
+ * Checks a request, and makes a single change at once. With a filter, the changes are made as the result is read.
+ *
+ * @throws {RouteError} If nothing was changed.
+ */
+export async function repair(
+  body: Readonly<Record<string, unknown>>,
+  inventory: KindFinder,
+  disclosure: Disclosure,
+): Promise<Progress> {
+  const { filter, result, ...fields } = body;
+  const head = RequestFields.of({ action: fields["action"] ?? "", kind: fields["kind"] ?? "" }, ["action", "kind"]);
+  const name = head.required("action");
+  const kindName = head.required("kind");
+  const kind = await ("schedule" in body ? inventory.scheduledKind(kindName) : inventory.hostedKind(kindName));
+  if (kind.type === "actor" || "schedule" in body) {
+    await (kind.type === "actor" ? repairDelivery : repairSchedule)(kind, body);
+    return [ONE_CHANGED].values();
+  }
+  const action = chosen(ACTIONS, name, "a workflow");
+  const names = ["action", "kind", filter === undefined ? "key" : "count", ...action.names];
+  const query = RequestFields.of(result === undefined ? fields : { ...fields, result: "" }, names);
+  const matched = new Set<string>();
+  const holds = new HoldTally(kind.view.entities.system.clock);
+  const prepared = action.prepare({ kind, query, result, matched: filter === undefined ? undefined : matched });
+  const refOf = (key: string, options?: object): Ref =>
+    kind.view.entities.at(workflow<unknown, unknown>(kind.name), key, options);
+  const change = async (key: string, options?: object): Promise<boolean> => {
+    const isChanged = await changeOnce(kind, key, () => prepared(refOf(key, options)).catch(falseIfUnmatched));
+    if (isChanged && !action.halts) holds.look(refOf(action.continuesAs?.(key, query) ?? key));
+    return isChanged;
+  };
+  const whyNot = async (key: string): Promise<string> =>
+    typeof action.unless === "string" ? action.unless : await action.unless(refOf(key), query);
+  if (filter === undefined) {
+    const key = query.required("key");
+    try {
+      if (await change(key)) return [await holds.addTo(ONE_CHANGED)].values();
+      throw new RouteError(409, `Cannot ${name} ${quoted(`${kind.name}/${key}`)}: ${await whyNot(key)}`);
+    } catch (error) {
+      if (!(error instanceof RouteError || error instanceof Rejection)) throw error;
+      const status = await refOf(key).status({ timeout: READ_TIMEOUT_MS });
+      throw status.kind === "none" ? unknownWorkflow(kind, key) : error;
+    }
+  }
+  const matching = new Filter(kind, RequestFields.of(filter, FILTER_NAMES), disclosure);
+  const untagged = await matching.untagged();
+  for (const key of await confirmedKeys(kind, matching, query.integer("count"), untagged)) matched.add(key);
+  if (matched.size === 0) return [{ ...ONE_CHANGED, total: 0, changed: 0, untagged, hint: matching.hint }].values();
+  const order = action.stops ? new RepairOrder(kind) : undefined;
+  const keys = [...matched];
+  const progress = changeAll(keys, {
+    untagged,
+    order,
+    async change(key) {
+      // If an earlier process has held the workflow, this lets it recover with the deployed code first.
+      await refOf(key).status({ timeout: READ_TIMEOUT_MS });
+      return await change(key, { [ONLY_IF]: matching.condition });
+    },
+    whyNot: action.mustApply ? whyNot : undefined,
+  });
+  const heldLength = keys.reduce(
+    (sum, key) => sum + key.length + KEY_OVERHEAD_LENGTH,
+    JSON.stringify(result ?? 0).length,
+  );
+  return Object.assign(withHolds(progress, holds), { heldLength });
+}
+
+function falseIfUnmatched(error: unknown): false {
+  if (codeOf(error) === "condition-unmet") return false;
+  throw error;
+}
+
+/** The entry of a table for an action. */
+function chosen<T>(actions: Readonly<Record<string, T>>, name: string, what: string): T {
+  if (Object.hasOwn(actions, name)) return actions[name]!;
+  throw new RouteError(400, `There is no action ${quoted(name)} for ${what}: use ${Object.keys(actions).join(", ")}`);
+}
+
+async function repairDelivery({ name, view }: ReachedKind, body: unknown): Promise<void> {
+  const query = RequestFields.of(body, ["action", "kind", "key", "id"]);
+  const action = chosen({ retry: "retry", drop: "drop" } as const, query.required("action"), "an actor");
+  const id = query.required("id");
+  if (await view.entities.inspect(entity<{ type: "any" }>(name), query.required("key"))[action](id)) return;
+  throw new RouteError(409, `Cannot ${action} ${quoted(id)}: it no longer exists, or is a timer that is not due yet`);
+}
+
+async function repairSchedule({ name: kind, view }: ReachedKind, body: unknown): Promise<void> {
+  const query = RequestFields.of(body, ["action", "kind", "schedule"]);
+  const action = query.required("action");
+  const name = query.required("schedule");
+  const reasons = { pause: "it is already paused", resume: "it is not paused", trigger: "its last run has not ended" };
+  const unless = chosen(reasons, action, "a schedule");
+  const outcome = await view.schedule(kind, name)[action as keyof typeof reasons]();
+  if (!outcome) {
+    const why = await view.schedule(kind, name).status() === undefined ? "it does not exist" : unless;
+    const message = `Cannot ${action} the schedule ${quoted(name)}: ${why}`;
+    throw new RouteError(409, withHint(message, straySpaceIn("name", name)));
+  }
+  const details: Record<string, string> = outcome === true ? { schedule: name } : { schedule: name, run: outcome };
+  view.report({ kind: "repaired", action, entity: kind, key: name, details });
+}
+
+/** The keys are read before the first change, so that the repair cannot reach what it starts or holds itself. */
+async function confirmedKeys(
+  kind: ReachedKind,
+  filter: Filter,
+  confirmed: number | undefined,
+  untagged = 0,
+): Promise<readonly string[]> {
+  // A key is a slice of the text of its whole page, which it would keep in memory.
+  const keys = await Array.fromAsync(filter.matches({ limit: MATCHES_MAX + 1 }), ({ row }) => copyOf(row.key));
+  return await keysOfFirstAttempt(kind, keys.reverse(), () => {
+    if (keys.length > MATCHES_MAX) {
+      throw new RouteError(400, `Cannot change more than ${MATCHES_MAX} workflows at once: narrow the filter by time`);
+    }
+    if (confirmed !== undefined && keys.length <= confirmed) return;
+    const why = confirmed === undefined ? "" : `, more than the ${confirmed} that were confirmed`;
+    const missed = untagged === 0 ? "" : ` ${untagged} running workflows have no tags yet, so the filter misses them.`;
+    const message =
+      `Nothing was changed.${missed} ${keys.length} workflows match${why}: confirm with "count": ${keys.length}`;
+    throw new RouteError(409, withHint(message, keys.length === 0 ? filter.hint : undefined));
+  });
+}
+
+async function* withHolds(lines: AsyncIterable<RepairProgress>, holds: HoldTally): AsyncIterator<RepairProgress> {
+  for await (const line of lines) yield await holds.addTo(line);
+}
+
+function batchesOf(keys: readonly string[]): string[][] {
+  const length = Math.ceil(keys.length / REPAIRS_AT_ONCE);
+  return Array.from({ length }, (_, i) => keys.slice(i * REPAIRS_AT_ONCE, (i + 1) * REPAIRS_AT_ONCE));
+}
+
+interface BulkChange {
+  readonly untagged: number | undefined;
+  readonly order: RepairOrder | undefined;
+  readonly change: (key: string) => Promise<boolean>;
+  /** Set if the repair fails unless it applies to some workflow. Explains why it does not apply to one. */
+  readonly whyNot: ((key: string) => Promise<string>) | undefined;
+}
+
+async function* changeAll(
+  keys: readonly string[],
+  { untagged, order, change, whyNot }: BulkChange,
+): AsyncIterable<RepairProgress> {
+  const counts = { total: keys.length, changed: 0, unchanged: 0, failed: 0, untagged };
+  const errors: { key: string; error: string }[] = [];
+  if (order !== undefined) {
+    for (const [i, batch] of batchesOf(keys).entries()) {
+      const looks = (i + 1) * REPAIRS_AT_ONCE;
+      if (looks % LOOKS_PER_LINE === 0) yield { ...counts, errors, isOver: false };
+      // If a workflow cannot be read, its change fails too, and says why.
+      await Promise.allSettled(batch.map((key) => order.look(key)));
+    }
+  }
+  const groups = order?.groupsOf(keys) ?? [keys];
+  for (const batch of groups.flatMap(batchesOf)) {
+    yield { ...counts, errors, isOver: false };
+    await Promise.all(
+      batch.map(async (key) => {
+        try {
+          const outcome = await change(key) ? "changed" : "unchanged";
+          counts[outcome]++;
+          if (outcome === "changed") await order?.childrenGone(key);
+        } catch (error) {
+          const text = error instanceof RouteError ? error.message : errorText(error);
+          if (counts.failed++ < REPAIR_ERRORS_MAX) errors.push({ key, error: text });
+        }
+      }),
+    );
+  }
+  if (whyNot !== undefined && counts.total > 0 && counts.unchanged === counts.total) {
+    Object.assign(counts, { unchanged: 0, failed: counts.total });
+    const why = await whyNot(keys[0]!).catch(errorText);
+    errors.push({ key: keys[0]!, error: `The action applies to none of the matching workflows. For this one, ${why}` });
+  }
+  yield { ...counts, errors, isOver: true };
+}

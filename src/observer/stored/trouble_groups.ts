@@ -1,0 +1,52 @@
+/**
+ * Groups workflows and actors that are in trouble by their kind and the cause of their errors.
+ * @module
+ */
+
+import { sharedCauseOf } from "../../../src/durable/spi.ts";
+import { keepStart } from "../../actor/spi.ts";
+import { CAUSES_OF_KIND_MAX, ERROR_CHARS_MAX } from "../limits.ts";
+import type { TroubleGroup } from "./documents.ts";
+import { ErrorTally } from "./error_tally.ts";
+import { adviceFor } from "./holds.ts";
+
+/** A workflow or an actor in trouble. Only a workflow that has failed for good has the times. */
+export type Troubled =
+  & Pick<TroubleGroup, "source" | "kind" | "name" | "error">
+  & TroubleGroup["some"][number]
+  & { readonly startedAt?: number; readonly endedAt?: number | undefined };
+
+/** How many members of a group are listed by key. */
+export const NAMED_MAX = 5;
+
+/** Returns a group for each frequent cause of each source and kind, and one for all of its rare causes. */
+export function groupsOf(troubles: readonly Troubled[]): TroubleGroup[] {
+  return [...Map.groupBy(troubles, ({ source, kind }) => `${source} ${kind}`).values()].flatMap((ofKind) => {
+    const byCause = Map.groupBy(ofKind, ({ name, error }) => JSON.stringify([name, sharedCauseOf(error)]));
+    const causes = [...byCause.values()].sort((a, b) => b.length - a.length);
+    const rare = causes.length > CAUSES_OF_KIND_MAX ? causes.splice(CAUSES_OF_KIND_MAX - 1).flat() : undefined;
+    const groups = causes.map((alike) => groupOf(alike, sharedCauseOf(alike[0]!.error)));
+    return rare === undefined ? groups : [...groups, groupOf(rare, undefined)];
+  });
+}
+
+function groupOf(troubles: readonly Troubled[], cause: string | undefined): TroubleGroup {
+  const { source, kind, name, error } = troubles[0]!;
+  const some = troubles.slice(0, NAMED_MAX).map(({ key, id }) => ({ key, id }));
+  const starts = troubles.flatMap(({ startedAt }) => startedAt ?? []);
+  const ends = troubles.flatMap(({ endedAt }) => endedAt ?? []);
+  const tally = new ErrorTally();
+  for (const trouble of troubles) tally.add(trouble.error);
+  return {
+    source,
+    kind,
+    name,
+    error: keepStart(error, ERROR_CHARS_MAX),
+    cause,
+    count: troubles.length,
+    some,
+    ...tally.result,
+    ...starts.length > 0 && { since: Math.min(...starts), failedSince: Math.min(...ends) },
+    ...source === "held" && cause !== undefined && { advice: adviceFor(error) },
+  };
+}

@@ -1,0 +1,155 @@
+/**
+ * Tells a shard's later ownership periods about a period that has begun to drain.
+ *
+ * A closed period starts no actor, so the list of its keys is fixed, and the list of the keys that have ended only
+ * grows. The later periods read both lists in pages. The first period to ask is the _successor_, which alone gets the
+ * states: by the time that another period asks, the keys may have run again, and changed their states.
+ * @module
+ */
+
+import { waitAtMost } from "../../base/waiting/delay.ts";
+import type { CarriedStates } from "../../durable/host/carried_states.ts";
+import type { RouterContext } from "../../durable/host/entity_router.ts";
+import type { KeyLocks } from "../../durable/host/key_locks.ts";
+import { PERIOD_POLL_MS } from "../limits.ts";
+import type { EndedKey, PageRequest, PeriodResponses, Successor } from "../protocol/period_requests.ts";
+
+/** The size at which a page is full, in characters of keys and states. It is small, as all shards may move at once. */
+const KEY_PAGE_LENGTH = 16_384;
+
+/** How many times a large state is sent. A state above `frameBytesMax` would otherwise block its shard forever. */
+const LARGE_STATE_SENDS_MAX = 5;
+
+/**
+ * Whether a later period can still get the actors' states. The offer is `"done"` once the successor has all of them, or
+ * no host is left to take them. It is `"outdated"` if the keys may have run elsewhere without these states.
+ */
+type StateOffer = "open" | "done" | "outdated";
+
+export interface ClosedPeriodOptions {
+  readonly context: RouterContext;
+  readonly locks: KeyLocks;
+  readonly states: CarriedStates | undefined;
+  /** With a store, the epoch of the period's claim. */
+  readonly epoch: number | undefined;
+}
+
+/** The keys and states that remain of an ownership period once it has begun to drain. */
+export class ClosedPeriod {
+  readonly #options: ClosedPeriodOptions;
+  readonly #entityIds: readonly string[];
+  readonly #endedIds: string[];
+  readonly #drained: PromiseWithResolvers<void> = Promise.withResolvers();
+  readonly #offerEnded: PromiseWithResolvers<void> = Promise.withResolvers();
+  #nextKeyEnd: PromiseWithResolvers<void> | undefined;
+  #stateOffer: StateOffer = "open";
+  #successor: Successor | undefined;
+  /**
+   * How many entries of `#endedIds` the successor has acknowledged. `#largeStateSends` counts how often a large state
+   * was sent since the last acknowledgement.
+   */
+  #acknowledgedCount = 0;
+  #largeStateSends = 0;
+
+  constructor(options: ClosedPeriodOptions) {
+    const { locks, states } = options;
+    this.#options = options;
+    this.#endedIds = states?.ids().filter((entityId) => locks.holderOf(entityId) === undefined) ?? [];
+    this.#entityIds = [...this.#endedIds, ...locks.ids()];
+    locks.onFree = (entityId) => {
+      this.#endedIds.push(entityId);
+      this.#notifyWaiters();
+    };
+    this.#notifyWaiters();
+  }
+
+  /** Resolves when no key has an actor any more, in this period or in an earlier one. */
+  get drained(): Promise<void> {
+    return this.#drained.promise;
+  }
+
+  get successor(): Successor | undefined {
+    return this.#successor;
+  }
+
+  /** Whether a successor has yet to acknowledge the end of a key. */
+  get awaitsAcknowledgement(): boolean {
+    return this.#successor !== undefined && this.#acknowledgedCount < this.#entityIds.length;
+  }
+
+  get offer(): StateOffer {
+    return this.#stateOffer;
+  }
+
+  get offerEnded(): Promise<void> {
+    return this.#offerEnded.promise;
+  }
+
+  /** Stops offering the states of the actors to the next owner. Only the first result counts. */
+  endOffer(result: Exclude<StateOffer, "open">): void {
+    if (this.#stateOffer === "open") this.#stateOffer = result;
+    this.#offerEnded.resolve();
+  }
+
+  /** Responds to the request `"keys"`, which each later period sends first. */
+  keys({ after, from }: PageRequest): PeriodResponses["keys"] {
+    if (this.#successor === undefined && this.#stateOffer === "open") {
+      // The first period to ask becomes the successor, with two exceptions: it lacks the option `handover`, or the
+      // shard was used under another claim in between. In both cases the keys run without these states, which makes
+      // them outdated.
+      if (from === undefined || from.previousEpoch !== this.#options.epoch) this.endOffer("outdated");
+      else this.#successor = from;
+    }
+    return {
+      entityIds: pageOf(this.#entityIds, after),
+      total: this.#entityIds.length,
+      isHeir: this.#isSuccessor(from),
+    };
+  }
+
+  /** Responds to the request `"ends"`. A state stays here until it is acknowledged, because the reply may be lost. */
+  async ends({ after, from }: PageRequest): Promise<EndedKey[]> {
+    const { clock, deadline } = this.#options.context;
+    const states = this.#isSuccessor(from) ? this.#options.states : undefined;
+    if (states !== undefined) this.#acknowledge(after, states);
+    if (after === this.#endedIds.length && after < this.#entityIds.length) {
+      await waitAtMost(clock, PERIOD_POLL_MS, (this.#nextKeyEnd ??= Promise.withResolvers()).promise);
+    }
+    const page = pageOf(this.#endedIds, after, states);
+    if (page.length > 0) deadline.progressed();
+    const isLarge = page.length === 1 && (states?.textOf(page[0]!)?.length ?? 0) > KEY_PAGE_LENGTH;
+    if (isLarge && ++this.#largeStateSends > LARGE_STATE_SENDS_MAX) {
+      states!.drop(page[0]!, "it did not arrive. It may be larger than frameBytesMax");
+    }
+    return page.map((entityId) => ({ entityId, state: states?.textOf(entityId) }));
+  }
+
+  #isSuccessor(period: Successor | undefined): boolean {
+    return period !== undefined && period.id === this.#successor?.id;
+  }
+
+  #acknowledge(count: number, states: CarriedStates): void {
+    if (count > this.#acknowledgedCount) this.#largeStateSends = 0;
+    while (this.#acknowledgedCount < count) states.delete(this.#endedIds[this.#acknowledgedCount++]!);
+    if (count === this.#entityIds.length) this.endOffer("done");
+  }
+
+  #notifyWaiters(): void {
+    this.#nextKeyEnd?.resolve();
+    this.#nextKeyEnd = undefined;
+    if (this.#endedIds.length === this.#entityIds.length) this.#drained.resolve();
+  }
+}
+
+/** Returns the entity ids from `start` on that fit a page with their states. An oversized state gets its own page. */
+function pageOf(entityIds: readonly string[], start: number, states?: CarriedStates): string[] {
+  const page: string[] = [];
+  let length = 0;
+  for (let at = start; at < entityIds.length; at++) {
+    const entityId = entityIds[at]!;
+    length += entityId.length + (states?.textOf(entityId)?.length ?? 0);
+    if (length > KEY_PAGE_LENGTH && page.length > 0) break;
+    page.push(entityId);
+  }
+  return page;
+}

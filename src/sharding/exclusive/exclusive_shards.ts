@@ -1,0 +1,261 @@
+/**
+ * Opens the shards of an in-memory kind. An _ownership period_ is the time for which one node has one shard. Two waits
+ * keep the actors of a key apart, and no timeout ends either of them:
+ *
+ * 1. A node opens a shard once every live member that has ever hosted the kind has said that it does not hold it. A
+ *    node holds a shard before it asks, so of two competing nodes at least one sees the other. With a store, the node
+ *    first needs the shard's claim. Meanwhile, messages wait in the `ShardBuffer` of their sender's node.
+ * 2. The shard then accepts messages, but a key's actor is created only when the earlier periods have none. Meanwhile,
+ *    messages wait in that actor's mailbox. A period waits only for periods that had closed before it began, so these
+ *    waits form no cycle. See `ownership_period.ts`.
+ * @module
+ */
+
+import { waitAtMost } from "../../base/waiting/delay.ts";
+import { ignore } from "../../base/waiting/ignore.ts";
+import type { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
+import { logWhileStuck, STUCK_MS } from "../../durable/host/stuck_waits.ts";
+import { shardOf } from "../../store/shard_of.ts";
+import { InMemoryShard, type ShardLease } from "../in_memory/in_memory_shard.ts";
+import type { ExclusiveOptions } from "./exclusive_options.ts";
+import type { LocalShard, OwnedElsewhere } from "../placement/own_shards.ts";
+import type { PeerResponse } from "../protocol/peer_response.ts";
+import type { OwnedShards, PeriodRef, PeriodRequest } from "../protocol/period_requests.ts";
+import type { PlacedKind } from "../placement/placed_kind.ts";
+import { OwnershipPeriod } from "./ownership_period.ts";
+import { PeriodPeers, SILENT_MEMBER_MS } from "./period_peers.ts";
+import { lastUsedEpoch, SuspendedShards } from "./suspended_shards.ts";
+
+/** How many unused claims a node remembers per shard. A few suffice, since each such claim has lasted for seconds. */
+const UNUSED_CLAIMS_MAX = 8;
+
+/** Opens this node's shards of one in-memory kind, and responds to other nodes' requests about them. */
+export class ExclusiveShards {
+  readonly suspended: SuspendedShards;
+  readonly #options: ExclusiveOptions;
+  readonly #hostedKind: InMemoryKind;
+  readonly #placedKind: PlacedKind;
+  readonly #giveUpShard: (index: number) => void;
+  readonly #members: PeriodPeers;
+  readonly #periods: Map<string, OwnershipPeriod> = new Map();
+  /** For each shard that is being opened, what the shard waits for, according to the last poll of the members. */
+  readonly #waitReasons: Map<number, string> = new Map();
+  /** With a store, the epoch of each shard that is being opened. */
+  readonly #openingEpochs: Map<number, number> = new Map();
+  /**
+   * For each shard, the epochs of the latest claims that this node released without opening the shard. Other nodes get
+   * them as `OwnedShards.unused`.
+   */
+  readonly #unusedClaims: Map<number, number[]> = new Map();
+
+  constructor(options: ExclusiveOptions, hosting: InMemoryKind, giveUp: (index: number) => void) {
+    this.#options = options;
+    this.#hostedKind = hosting;
+    this.#placedKind = options.kinds.get(hosting.name)!;
+    this.#giveUpShard = giveUp;
+    this.#members = new PeriodPeers(options, hosting.name, (request) => this.#respond(request));
+    this.suspended = new SuspendedShards(options, hosting.name, this.#members);
+  }
+
+  /** Opens a shard once no other node holds it, unless it is assigned to another node by then. */
+  async take(index: number, lease: ShardLease): Promise<LocalShard | OwnedElsewhere> {
+    this.#waitReasons.set(index, "the answers of the other hosts");
+    if (lease.epoch !== undefined) this.#openingEpochs.set(index, lease.epoch);
+    const logTimer = logWhileStuck(this.#options.context, this.#hostedKind.name, () => this.#waitReasonOf(index));
+    try {
+      // The first claim of a shard has no predecessor.
+      const ownedShards = lease.epoch === 1 ? [] : await this.#pollUntilFree(index);
+      // Check the lease again: if it lapsed during the poll, another node may have opened the shard after it replied.
+      if (ownedShards !== undefined && lease.holds()) return await this.#open(index, lease, ownedShards);
+    } finally {
+      logTimer.cancel();
+      this.#waitReasons.delete(index);
+      this.#openingEpochs.delete(index);
+    }
+    if (lease.epoch !== undefined) {
+      this.#unusedClaims.set(index, [...this.#unusedClaims.get(index) ?? [], lease.epoch].slice(-UNUSED_CLAIMS_MAX));
+    }
+    await lease.release();
+    return { owner: this.#placedKind.assignedNodes[index] };
+  }
+
+  /** Says what a shard waits for, if it is being opened. */
+  blockingReason(index: number): string | undefined {
+    if (!this.#waitReasons.has(index)) return undefined;
+    return `The actor's shard waits on the node ${this.#options.peers.self} for ${this.#waitReasonOf(index)}`;
+  }
+
+  /**
+   * Returns the `response` to an ownership query. If the shard is still being opened after `SILENT_MEMBER_MS`, returns
+   * a redirect to this node instead, which tells the sender what the shard waits for and makes it ask again.
+   */
+  async explainDelay(index: number, response: Promise<PeerResponse>): Promise<PeerResponse> {
+    const { context: { clock }, peers } = this.#options;
+    await waitAtMost(clock, SILENT_MEMBER_MS, response);
+    const why = this.blockingReason(index);
+    return why === undefined ? await response : { kind: "moved", to: peers.self, why };
+  }
+
+  /**
+   * Handles a change of the kind's hosts. A node that started alone, such as a restarted seed, has opened all shards
+   * without knowing their real owners. This method reopens those that are still unused and that another host has.
+   *
+   * It does not wait for that host to offer its states, which happens only after its drain: a message that arrived
+   * meanwhile would start an actor without its state.
+   */
+  async hostsChanged(): Promise<void> {
+    const { context: { clock }, peers: { self } } = this.#options;
+    const since = clock.now();
+    while (this.#periods.values().some(({ isUnused }) => isUnused) && !this.#members.isClosed) {
+      // The shards stay open meanwhile, so that a silent member delays no message.
+      const poll = await this.#members.pollOwnership();
+      if (poll.kind === "complete") {
+        const others = [...poll.hosts].filter(([node]) => node !== self);
+        const heldIndexes = others.flatMap((
+          [, { claimed, closed }],
+        ) => [...claimed, ...closed.map(({ index }) => index)]);
+        return new Set(heldIndexes).forEach((index) => this.#reopenIfUnused(index));
+      }
+      if (clock.now() - since >= STUCK_MS) return;
+      await this.#members.pause(since);
+    }
+  }
+
+  /** Suspends the actors until this node knows whether it was declared down. An overdue timer could save old state. */
+  async suspendUntilRecognized(): Promise<void> {
+    const periods = [...this.#periods.values()].filter(({ closed }) => closed === undefined);
+    for (const { actors } of periods) actors.suspend();
+    await this.#members.untilRecognized();
+    for (const { actors } of periods) actors.resume();
+  }
+
+  /** Ends all actors without their `stopped` hooks, and logs `why` their states are lost. */
+  discard(why: string): void {
+    for (const period of this.#periods.values()) period.discard(why);
+  }
+
+  /**
+   * Stops responding to other nodes. Successors then stop waiting, so the remaining actors are abandoned. `why` is the
+   * reason that is logged for their lost states.
+   */
+  close(why: string): void {
+    if (this.#members.isClosed) return;
+    for (const period of this.#periods.values()) period.abandon(why);
+    this.#members.close();
+  }
+
+  /**
+   * Polls the members until no other host holds the shard, and returns what each host owns. Returns undefined if this
+   * node stops trying to open the shard.
+   */
+  async #pollUntilFree(index: number): Promise<OwnedShards[] | undefined> {
+    const { context: { clock }, peers: { self } } = this.#options;
+    const since = clock.now();
+    while (!this.#isMisplaced(index) && !this.#members.isClosed) {
+      const { assignedNodes } = this.#placedKind;
+      // With a store, this node may have claimed a shard that is assigned to another node. If it cannot open the shard
+      // within `STUCK_MS`, it gives up, so that the assigned node can claim the shard.
+      if (assignedNodes[index] !== self && clock.now() - since >= STUCK_MS) break;
+      const poll = await this.#members.pollOwnership();
+      if (poll.kind === "incomplete") this.#waitReasons.set(index, `an answer of the node ${poll.missing}`);
+      else {
+        const { hosts } = poll;
+        const otherHolder = hosts.keys().find((node) => node !== self && hosts.get(node)!.claimed.includes(index));
+        // Trust the poll only if the placement has not changed during it. Otherwise this node may have told another
+        // node meanwhile that it does not hold the shard, and both would open it.
+        if (otherHolder === undefined && assignedNodes === this.#placedKind.assignedNodes) return [...hosts.values()];
+        if (otherHolder !== undefined) this.#waitReasons.set(index, `the node ${otherHolder} to give the shard up`);
+      }
+      await this.#members.pause(since);
+    }
+    return undefined;
+  }
+
+  async #open(index: number, lease: ShardLease, ownedShards: readonly OwnedShards[]): Promise<LocalShard> {
+    const { context, shards } = this.#options;
+    const { epoch } = lease;
+    const period: OwnershipPeriod = new OwnershipPeriod({
+      ...this.#options,
+      hosting: this.#hostedKind,
+      members: this.#members,
+      suspended: this.suspended,
+      index,
+      epoch,
+      previousEpoch: epoch === undefined ? undefined : lastUsedEpoch(index, epoch, ownedShards),
+      isAlone: epoch === undefined && ownedShards.length === 1,
+      onEnded: () => this.#periods.delete(period.ref.id),
+    });
+    this.#periods.set(period.ref.id, period);
+    await period.open(ownedShards.flatMap(({ closed }) => closed.filter((earlier) => earlier.index === index)));
+    // The placement may have changed during the poll. The balancer moves only open shards, so it has skipped this one.
+    // Check again once the shard is open.
+    this.#placedKind.own.take(index).then(() => this.#isMisplaced(index) && this.#giveUpShard(index));
+    return new InMemoryShard(context, this.#hostedKind, (key) => shardOf(key, shards) === index, lease, period);
+  }
+
+  #respond(request: PeriodRequest): unknown {
+    switch (request.about) {
+      case "holdings":
+        return this.#ownedShards();
+      case "keys":
+        return this.#periods.get(request.id)?.closed?.keys(request);
+      case "ends":
+        return this.#periods.get(request.id)?.closed?.ends(request);
+      case "states":
+        return this.#wantsStates(request.term, request.hasHeir);
+      default:
+        // A later release may send requests that this one does not know.
+        return undefined;
+    }
+  }
+
+  #ownedShards(): OwnedShards {
+    const { peers, stored } = this.#options;
+    const placement = stored === undefined ? this.#placedKind.assignedNodes : [];
+    const heldIndexes = new Set(placement.keys().filter((index) => placement[index] === peers.self));
+    const closed: PeriodRef[] = [];
+    for (const period of this.#periods.values()) {
+      if (period.closed === undefined) heldIndexes.add(period.ref.index);
+      else closed.push(period.ref);
+    }
+    const unused = [...this.#unusedClaims].flatMap(([index, epochs]) => epochs.map((epoch) => ({ index, epoch })));
+    const opening = [...this.#openingEpochs].filter(([index]) => !heldIndexes.has(index))
+      .map(([index, epoch]) => ({ index, epoch }));
+    const isOffered = peers.hosts(this.#hostedKind.name).has(peers.self);
+    return { claimed: [...heldIndexes], closed, opening, unused, isOffered, knownHosts: this.#members.knownHosts };
+  }
+
+  #wantsStates({ id, index }: PeriodRef, hasSuccessor: boolean): boolean {
+    if (this.#periods.values().some(({ awaitedPeriods }) => awaitedPeriods.has(id))) return true;
+    if (hasSuccessor) return false;
+    if (this.#placedKind.own.get(index) !== undefined) return this.#reopenIfUnused(index);
+    // Claim the shard now, because the sender may be in a `close()` that is past its deadline, and cannot wait for this
+    // node's next heartbeat. Do not claim during a store outage: a claim whose reply is lost would still raise the
+    // epoch, and so make the states outdated.
+    if (this.#options.stored?.heartbeat.isFailing === false) {
+      this.#placedKind.own.take(index).catch(ignore("The next question retries"));
+    }
+    return true;
+  }
+
+  /**
+   * Gives up a shard that was opened without knowledge of an earlier period, as on a restarted seed, so that it reopens
+   * with a new period that can receive the states. Returns whether it did so.
+   *
+   * A shard that has had actors stays open, because its keys may already have run without their states.
+   */
+  #reopenIfUnused(index: number): boolean {
+    const isUnused = this.#periods.values().some((period) => period.ref.index === index && period.isUnused);
+    if (isUnused) this.#giveUpShard(index);
+    return isUnused;
+  }
+
+  #waitReasonOf(index: number): string {
+    const { silentMember: silent } = this.#members;
+    return silent === undefined ? this.#waitReasons.get(index)! : `an answer of the node ${silent}`;
+  }
+
+  #isMisplaced(index: number): boolean {
+    return this.#options.stored === undefined && this.#placedKind.assignedNodes[index] !== this.#options.peers.self;
+  }
+}

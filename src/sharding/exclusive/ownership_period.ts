@@ -1,0 +1,251 @@
+/**
+ * An _ownership period_: the time for which one node has one shard of an in-memory kind.
+ *
+ * ```text
+ * opening ──► open ──► draining ──► offering its states ──► gone
+ * ```
+ *
+ * While it opens, a period learns which keys the earlier periods still have. It locks each key until the earlier period
+ * reports that the key's actor has ended. Once its own drain starts, the period is _closed_, and `closed_period.ts`
+ * responds to the later periods.
+ * @module
+ */
+
+import { waitAtMost } from "../../base/waiting/delay.ts";
+import { CarriedStates, logLostState } from "../../durable/host/carried_states.ts";
+import { ExclusiveActors } from "../../durable/host/exclusive_actors.ts";
+import type { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
+import { logWhileStuck } from "../../durable/host/stuck_waits.ts";
+import { newClaimId } from "../../store/store.ts";
+import { PERIOD_POLL_MS } from "../limits.ts";
+import type { ExclusiveOptions } from "./exclusive_options.ts";
+import type { PeriodRef, Successor } from "../protocol/period_requests.ts";
+import { ClosedPeriod } from "./closed_period.ts";
+import type { PeriodPeers } from "./period_peers.ts";
+import type { SuspendedShards } from "./suspended_shards.ts";
+import type { ShardLease } from "../in_memory/in_memory_shard.ts";
+
+/**
+ * How many times the states may be declined in a row before they are dropped. The offers are `PERIOD_POLL_MS` apart, so
+ * that gossip has time to announce a new host.
+ */
+const DECLINED_OFFERS_MAX = 6;
+
+export interface OwnershipPeriodOptions extends ExclusiveOptions {
+  readonly hosting: InMemoryKind;
+  readonly members: PeriodPeers;
+  readonly suspended: SuspendedShards;
+  readonly index: number;
+  /** With a store, the epoch of the period's claim. */
+  readonly epoch: number | undefined;
+  readonly previousEpoch: Successor["previousEpoch"];
+  /** Whether the period opens with neither a store nor another host, as on a node that has started alone. */
+  readonly isAlone: boolean;
+  /** Called when the period has no actors or states left. */
+  readonly onEnded: () => void;
+}
+
+/**
+ * The keys of an earlier period that have not ended yet, and whether this period is the successor, which gets their
+ * states.
+ */
+interface EarlierKeys {
+  readonly locked: Set<string>;
+  readonly isHeir: boolean;
+}
+
+/** One ownership period. It takes over a shard's keys and states from the earlier periods, and later passes them on. */
+export class OwnershipPeriod {
+  readonly ref: PeriodRef;
+  readonly actors: ExclusiveActors;
+  /** The ids of the earlier periods whose keys this period is still waiting for. */
+  readonly awaitedPeriods: Set<string> = new Set();
+  readonly #options: OwnershipPeriodOptions;
+  /** `#states` and `#successorRef` are undefined without the option `handover`. */
+  readonly #states: CarriedStates | undefined;
+  readonly #successorRef: Successor | undefined;
+  #closedPeriod: ClosedPeriod | undefined;
+
+  constructor(options: OwnershipPeriodOptions) {
+    const { context, peers, hosting, index, previousEpoch } = options;
+    this.ref = { node: peers.self, id: newClaimId(), index };
+    this.#options = options;
+    this.#states = hosting.handover && new CarriedStates(hosting, context, peers.addresses);
+    this.#successorRef = hosting.handover && { ...this.ref, previousEpoch };
+    this.actors = new ExclusiveActors(hosting, context, this.#states);
+  }
+
+  /** Defined once the period has begun to drain. */
+  get closed(): ClosedPeriod | undefined {
+    return this.#closedPeriod;
+  }
+
+  /** Whether the period has opened alone, and no key has run in it yet. */
+  get isUnused(): boolean {
+    return this.#options.isAlone && this.#closedPeriod === undefined && !this.actors.hasStartedAny;
+  }
+
+  /** Resolves when all keys of the `earlier` periods are locked, so that the shard may accept messages. */
+  async open(earlier: readonly PeriodRef[]): Promise<void> {
+    for (const { id } of earlier) this.awaitedPeriods.add(id);
+    // Wait for a time slice, because all shards of all kinds may open together and would block the event loop.
+    await this.#options.context.eventLoop.slices.moves.wait(this.#options.hosting.name);
+    const keys = await Promise.all(earlier.map((period) => this.#fetchKeysOf(period)));
+    earlier.forEach((period, at) =>
+      this.#lockUntilEnded(period, keys[at]!).finally(() => this.awaitedPeriods.delete(period.id))
+    );
+  }
+
+  /** See `suspended_shards.ts`. */
+  suspend(lease: ShardLease): Promise<void> {
+    return this.#options.suspended.add(this, lease);
+  }
+
+  /** Drains the actors, and resolves when the period has no actors or states left. */
+  async end(): Promise<void> {
+    const { context, stored, epoch, onEnded } = this.#options;
+    const closed = new ClosedPeriod({ context, locks: this.actors.locks, states: this.#states, epoch });
+    this.#closedPeriod = closed;
+    // Skip the grace period if the lease is expiring, because other nodes may then start the next actors.
+    const skipsGrace = stored?.heartbeat.isLeaseExpiring;
+    const graceMs = skipsGrace ? 0 : Math.min(this.actors.drainGraceMs, context.deadline.leftMs ?? Infinity);
+    const stopped = this.actors.close(context, graceMs);
+    this.actors.resume();
+    await stopped;
+    await closed.drained;
+    // A successor reports lost states if this period ends before the last acknowledgement. So even a period without
+    // states waits for that acknowledgement.
+    const states = this.#states;
+    if (states !== undefined && (states.ids().length > 0 || closed.awaitsAcknowledgement)) {
+      await this.#handOverStates(closed, states);
+    }
+    onEnded();
+  }
+
+  /**
+   * Resolves when this period's claim in the store may be released.
+   *
+   * The next owner waits for each key's previous actor itself, if it can ask this node. So if all other hosts reply,
+   * the claim is released immediately. Otherwise it is kept until the actors have ended. That is only the fallback,
+   * since waiting for a whole shard stalls actors that ask each other.
+   */
+  async releasable(): Promise<void> {
+    const { peers, stored, hosting, members } = this.#options;
+    if (stored === undefined || this.actors.locks.ids().length === 0) return;
+    const { drained } = this.#closedPeriod!;
+    const poll = await Promise.race([drained, members.pollOwnership()]);
+    const others = [...peers.hosts(hosting.name).keys()].filter((node) => node !== peers.self);
+    const mayReleaseEarly = poll?.kind === "complete" && others.length > 0 &&
+      others.every((node) => poll.hosts.has(node)) &&
+      stored.heartbeat.liveNodes.isSubsetOf(new Set([peers.self, ...members.liveMembers]));
+    if (!mayReleaseEarly) await drained;
+  }
+
+  /** Ends the actors without waiting for their handlers, and logs `why` their states are lost. */
+  abandon(why: string): void {
+    this.#states?.close(why, this.actors.locks.ids());
+    this.actors.abandon();
+  }
+
+  /** Ends the actors without their `stopped` hooks, because their keys may have run elsewhere, and logs `why`. */
+  discard(why: string): void {
+    this.logUncarriedStates(why);
+    this.actors.discard();
+    this.abandon(why);
+  }
+
+  /** Logs `why` the running actors lose their states, if the kind has no `handover`. */
+  logUncarriedStates(why: string): void {
+    const { context, hosting } = this.#options;
+    if (this.#states !== undefined) return;
+    for (const entityId of this.actors.locks.ids()) logLostState(context, hosting, { entityId, why });
+  }
+
+  async #fetchKeysOf({ node, id }: PeriodRef): Promise<EarlierKeys> {
+    const locked = new Set<string>();
+    let isSuccessor = false;
+    for (;;) {
+      const request = { about: "keys", id, after: locked.size, from: this.#successorRef } as const;
+      const page = await this.#options.members.askUntilReplied(node, request);
+      if (page === undefined) return { locked, isHeir: isSuccessor };
+      isSuccessor = page.isHeir;
+      for (const entityId of page.entityIds) locked.add(entityId);
+      if (locked.size === page.total) return { locked, isHeir: isSuccessor };
+    }
+  }
+
+  /** Locks the keys of an earlier period, each until its actor there has ended. */
+  async #lockUntilEnded({ node, id }: PeriodRef, { locked, isHeir: isSuccessor }: EarlierKeys): Promise<void> {
+    const { context, members } = this.#options;
+    const { locks } = this.actors;
+    const holder = { node };
+    const total = locked.size;
+    const askForEndedKeys = () =>
+      members.askUntilReplied(node, { about: "ends", id, after: total - locked.size, from: this.#successorRef });
+    for (const entityId of locked) locks.request(entityId, holder);
+    while (locked.size > 0) {
+      const page = await askForEndedKeys();
+      if (page === undefined) break;
+      context.deadline.progressed();
+      for (const { entityId, state } of page) {
+        if (state !== undefined) this.#states?.add(entityId, state);
+        locked.delete(entityId);
+        locks.release(entityId, holder);
+        // Start the actor now, without a message, so that its timers run. If this period has closed meanwhile, no actor
+        // starts, and the state is handed on unchanged.
+        if (state !== undefined) this.actors.findUnlessClosed(entityId);
+      }
+    }
+    for (const entityId of locked) {
+      if (isSuccessor) this.#states?.logLoss(entityId, `the node ${node} left, went down or gave up during the move`);
+      locks.release(entityId, holder);
+    }
+    // This last request acknowledges the final page. A closing node waits for that acknowledgement.
+    if (total > 0 && locked.size === 0) await askForEndedKeys();
+  }
+
+  /** Waits until the successor has all states, or no node wants them. */
+  async #handOverStates(closed: ClosedPeriod, states: CarriedStates): Promise<void> {
+    const { context, kinds, hosting, members, index, stored } = this.#options;
+    const nextOwner = () => closed.successor?.node ?? kinds.get(hosting.name)!.assignedNodes[index];
+    const logTimer = logWhileStuck(context, hosting.name, () => {
+      const node = nextOwner();
+      return `${node === undefined ? "a host" : `the node ${node}`} to take their states`;
+    });
+    let declinedOffers = 0;
+    /** The next owner, if it has refused the states because the shard is open there already. */
+    let decliningOwner: string | undefined;
+    while (declinedOffers < DECLINED_OFFERS_MAX && closed.offer === "open" && !members.isClosed) {
+      const node = nextOwner();
+      // The poll is not awaited, so that a silent member does not prolong the offer.
+      if (node === undefined) this.#stopOfferingStatesIfLastHost(closed);
+      const request = { about: "states", term: this.ref, hasHeir: closed.successor !== undefined } as const;
+      // A node that wants the states does not count as progress for the deadline of `close()`, because that node may
+      // never be able to open the shard.
+      const isWanted = node !== undefined &&
+        await Promise.race([closed.offerEnded, members.askUntilReplied(node, request)]);
+      declinedOffers = isWanted ? 0 : declinedOffers + 1;
+      decliningOwner = isWanted === false ? node : undefined;
+      await waitAtMost(context.clock, PERIOD_POLL_MS, closed.offerEnded);
+    }
+    logTimer.cancel();
+    if (closed.offer === "done") return;
+    if (closed.offer === "outdated") states.close("its shard has run without it, or on a host without handover");
+    else if (closed.successor !== undefined) {
+      states.close(`the node ${closed.successor.node} has not confirmed its receipt`);
+    } else if (decliningOwner !== undefined) {
+      const causes = stored ? "a long pause or a partition" : "a long pause, a partition or a restart of the only seed";
+      states.close(`its shard has run without it on the node ${decliningOwner}, as after ${causes}`);
+    } else states.close("no node with the option handover has taken it, or its shard has run without it");
+  }
+
+  /**
+   * Stops offering the states if every host is closing. It polls the members, because gossip may not have announced a
+   * new host yet.
+   */
+  async #stopOfferingStatesIfLastHost(closed: ClosedPeriod): Promise<void> {
+    const poll = await this.#options.members.pollOwnership("members");
+    const isLast = poll.kind === "complete" && !poll.hosts.values().some(({ isOffered }) => isOffered);
+    if (isLast && closed.successor === undefined) closed.endOffer("done");
+  }
+}

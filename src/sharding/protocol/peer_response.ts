@@ -1,0 +1,138 @@
+/**
+ * A node's response to a request: a reply, a serialized error, or a redirect to another node.
+ * @module
+ */
+
+import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
+import { isRejection } from "../../actor/errors/errors.ts";
+import {
+  ActorFailedError,
+  HandlerAbandonedError,
+  MailboxClosedError,
+  MailboxFullError,
+  MessageError,
+  type MessageErrorOptions,
+  MessageRefusedError,
+  UnhandledMessageError,
+} from "../../actor/errors/message_errors.ts";
+import type { Outcome } from "../../actor/errors/outcome.ts";
+import { textOfCause, withCause } from "../../values/causes.ts";
+import { codeOf, type ErrorCode, withCode } from "../../durable/common/error_codes.ts";
+import { ActorHeldError, NotStoredError, OwnerLostError, StoreLostError } from "../../durable/common/errors.ts";
+import { optional } from "../../durable/common/optional.ts";
+import { type ClassOfRejection, classOfRejection, restoreRejection } from "../../store/value/rejections.ts";
+
+/** The response to a `PeerRequest`. It is serialized with the value codec. */
+export type PeerResponse =
+  /** The handler's reply, or the `SendResult` of a tell. With `isLive`, it may have addresses and streams. */
+  | { readonly kind: "reply"; readonly value?: unknown; readonly isLive?: true }
+  /**
+   * The message was not delivered. The actor is on node `to`, if known. `why` explains a shard that is not open. With
+   * `isLate`, the message has waited in a mailbox, so later ones may have overtaken it.
+   */
+  | { readonly kind: "moved"; readonly to?: string; readonly why?: string; readonly isLate?: true }
+  | ErrorResponse;
+
+/** A serialized error. */
+type ErrorResponse =
+  & {
+    readonly text: string;
+    readonly code: ErrorCode | null;
+    /** The encoded cause, including its fields. */
+    readonly causeText?: string | undefined;
+  }
+  & (
+    | { readonly kind: "rejection"; readonly detail?: unknown; readonly of?: ClassOfRejection }
+    | { readonly kind: "error"; readonly name: string; readonly outcome: Outcome; readonly cause?: SerializedCause }
+  );
+
+/** The name and text of an error's cause, which may be any thrown value. */
+interface SerializedCause {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** The errors of a message, by their names on the wire. */
+const ERROR_CLASSES_BY_NAME = {
+  ActorFailedError,
+  ActorHeldError,
+  HandlerAbandonedError,
+  MailboxClosedError,
+  MailboxFullError,
+  MessageRefusedError,
+  NotStoredError,
+  OwnerLostError,
+  StoreLostError,
+  UnhandledMessageError,
+} as const;
+
+/** Encodes an error as a response. */
+export function responseOf(error: unknown): PeerResponse {
+  const code = codeOf(error) ?? null;
+  if (isRejection(error)) {
+    const { message: text, detail } = error;
+    const parts = { ...optional("detail", detail), ...optional("of", classOfRejection(error)) };
+    return { kind: "rejection", text, code, ...parts, ...optional("causeText", textOfCause(error.cause)) };
+  }
+  if (!(error instanceof MessageError)) {
+    const cause = causeOf(error);
+    const causes = { cause, ...optional("causeText", textOfError(error)) };
+    return { kind: "error", name: "ActorFailedError", text: cause.text, code, outcome: "handled", ...causes };
+  }
+  const { name, message: text, outcome } = error;
+  const cause = error.cause === undefined ? undefined : causeOf(error.cause);
+  const causes = { ...optional("cause", cause), ...optional("causeText", textOfError(error.cause)) };
+  return { kind: "error", name, text, code, outcome, ...causes };
+}
+
+/** Decodes a response into the error for the sender. */
+export function errorOf(response: ErrorResponse, about: MessageErrorOptions, timeoutMs: number): Error {
+  const error = withCause(restoreError(response, about, timeoutMs), response.causeText);
+  return response.code ? withCode(response.code, error) : error;
+}
+
+function restoreError(response: ErrorResponse, about: MessageErrorOptions, timeoutMs: number): Error {
+  if (response.kind === "rejection") return restoreRejection(response.text, response.detail, response.of);
+  const { name, text, outcome, cause } = response;
+  const options = cause === undefined ? about : { ...about, cause: errorFrom(cause) };
+  if (name === "AskTimeoutError") {
+    const known = { started: undefined, queued: undefined, busyMs: undefined, outcome: outcomeOfTimeout(outcome) };
+    // Distinguish two cases by the error's text. Either this ask has timed out, or the handler has made an ask of its
+    // own and rethrown that ask's timeout, possibly long before this ask would have timed out.
+    const isNested = !text.includes(` from ${about.target} within `);
+    const why = isNested ? `an ask that the actor has made has timed out (${text})` : undefined;
+    const note = isNested ? undefined : cause?.text;
+    return new AskTimeoutError({
+      ...options,
+      timeoutMs,
+      ...known,
+      ...optional("why", why),
+      ...optional("~note", note),
+    });
+  }
+  if (Object.hasOwn(ERROR_CLASSES_BY_NAME, name)) {
+    return new ERROR_CLASSES_BY_NAME[name as keyof typeof ERROR_CLASSES_BY_NAME](text, options);
+  }
+  // A newer version may send an error that this one does not know.
+  return outcome === "not-delivered" ? new MailboxClosedError(text, options) : new HandlerAbandonedError(text, options);
+}
+
+function outcomeOfTimeout(outcome: Outcome): "not-delivered" | "unknown" {
+  return outcome === "not-delivered" ? outcome : "unknown";
+}
+
+function causeOf(error: unknown): SerializedCause {
+  if (error instanceof Error) return { name: error.name, text: error.message };
+  return { name: typeof error, text: String(error) };
+}
+
+/** Encodes a thrown `Error`. Any other thrown value reaches the caller only as an error with its string form. */
+function textOfError(thrown: unknown): string | undefined {
+  return thrown instanceof Error ? textOfCause(thrown) : undefined;
+}
+
+function errorFrom({ name, text }: SerializedCause): Error {
+  const error = new Error(text);
+  error.name = name;
+  return error;
+}

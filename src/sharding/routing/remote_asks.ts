@@ -1,0 +1,127 @@
+/**
+ * Sends requests to other nodes, with load shedding for asks that would only queue for a saturated connection.
+ * @module
+ */
+
+import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
+import type { Clock } from "../../base/clock.ts";
+import { MessageError, MessageRefusedError } from "../../actor/errors/message_errors.ts";
+import type { AskOptions } from "../../actor/peers.ts";
+import type { BlockedSender } from "../../actor/runtime/sending/sender.ts";
+import { overloadError } from "../../durable/actor/messages/overload.ts";
+import type { LoadShedder } from "../../durable/actor/load_shedder.ts";
+import { OwnerLostError } from "../../durable/common/errors.ts";
+import { OVERLOAD } from "../../durable/common/limits.ts";
+import { returnedAskErrors } from "../../durable/host/loaded_actors.ts";
+import { newClaimId } from "../../store/store.ts";
+import { REMOTE_ASKS_MAX } from "../limits.ts";
+import type { OutgoingHost } from "./outgoing_message.ts";
+import { errorOf, type PeerResponse } from "../protocol/peer_response.ts";
+import type { CallNumber, PeerRequest } from "../protocol/peers.ts";
+import { type ShardTask, Undelivered } from "./shard_task.ts";
+
+/** One attempt to have a task run by another node. */
+interface NodeAttempt {
+  readonly node: string;
+  readonly request: PeerRequest;
+  readonly askOptions: Omit<AskOptions, "about">;
+}
+
+/** The number of requests in flight to one node, and the state of its load shedding. */
+interface NodeLoad {
+  inFlight: number;
+  /** The longest timeout that has expired on the saturated connection. Asks with a longer one are not shed. */
+  timeoutMs: number;
+  /** When an ask last timed out or was refused. */
+  seenAt: number;
+}
+
+/**
+ * Counts the requests in flight to each node, and rejects asks early while the connection to that node is overloaded.
+ *
+ * An ask that has queued for the connection arrives with little time left, and the owner cannot tell that from a short
+ * timeout. So the sender has to detect the overload: once an ask has timed out on a saturated connection, it rejects
+ * further asks that would have to queue.
+ */
+export class RemoteAsks {
+  /** See {@linkcode AskOptions.bufferedSenders}. */
+  readonly bufferedSenders: Set<BlockedSender> = new Set();
+  readonly #clock: Clock;
+  readonly #loadShedder: LoadShedder;
+  readonly #loads: Map<string, NodeLoad> = new Map();
+  readonly #senderId: string = newClaimId().slice(0, 16);
+  #callCount = 0;
+
+  constructor(clock: Clock, workload: LoadShedder) {
+    this.#clock = clock;
+    this.#loadShedder = workload;
+  }
+
+  /** Numbers a new call that may be resent. */
+  nextCall(): CallNumber {
+    return { from: this.#senderId, n: ++this.#callCount, attempt: 0 };
+  }
+
+  /** Calls `askNode` synchronously, unless the task is rejected because of overload. */
+  async run(host: OutgoingHost, task: ShardTask, attempt: NodeAttempt): Promise<unknown> {
+    const { node, askOptions: { timeout: timeoutMs } } = attempt;
+    let load = this.#loads.get(node);
+    if (load === undefined) this.#loads.set(node, load = { inFlight: 0, timeoutMs: 0, seenAt: 0 });
+    if (load.inFlight >= REMOTE_ASKS_MAX && isAsk(task) && this.#shouldShed(load, timeoutMs)) {
+      this.#loadShedder.refusedCalls++;
+      throw overloadError(`/${task.entityId}`, task.messageType, `for the node ${node}`);
+    }
+    load.inFlight++;
+    try {
+      return await askNode(host, task, attempt);
+    } catch (error) {
+      if (error instanceof AskTimeoutError && load.inFlight > REMOTE_ASKS_MAX) {
+        load.timeoutMs = Math.max(load.timeoutMs, timeoutMs);
+        load.seenAt = this.#clock.now();
+      }
+      throw error;
+    } finally {
+      if (--load.inFlight === 0) this.#loads.delete(node);
+    }
+  }
+
+  #shouldShed(load: NodeLoad, timeoutMs: number): boolean {
+    const now = this.#clock.now();
+    if (now - load.seenAt > load.timeoutMs) load.timeoutMs = 0;
+    if (timeoutMs * OVERLOAD.nearly > load.timeoutMs) return false;
+    load.seenAt = now;
+    return true;
+  }
+}
+
+/** Whether a task comes directly from a caller that awaits the reply, rather than from a timer or a tell. */
+function isAsk({ isTell, request }: ShardTask): boolean {
+  return !isTell && request.type === "deliver" && (request.origin?.kind ?? "key") === "key";
+}
+
+/** Resolves with the reply of a node, or with `Undelivered` if the task may be sent again. */
+export async function askNode(host: OutgoingHost, task: ShardTask, attempt: NodeAttempt): Promise<unknown> {
+  const { entityId, messageType, isRepeatable } = task;
+  const { node, request, askOptions } = attempt;
+  const about = { target: `/${entityId}`, messageType, "~note": `It was addressed to the node ${node}` };
+  let response: PeerResponse;
+  try {
+    response = await host.peers.ask(node, request, { ...askOptions, about });
+  } catch (error) {
+    if (!(error instanceof MessageError) || error instanceof AskTimeoutError) throw error;
+    host.learnOwner(entityId, undefined, node);
+    if (error.outcome === "not-delivered" && !(error instanceof MessageRefusedError)) return new Undelivered(error);
+    if (error.outcome !== "unknown") throw error;
+    const text =
+      `The node ${node} was lost before it answered "${messageType}" for ${about.target}, which may have been handled`;
+    const lost = new OwnerLostError(text, { ...about, cause: error });
+    if (isRepeatable) return new Undelivered(lost);
+    throw lost;
+  }
+  if (response.kind === "reply") return response.value;
+  if (response.kind !== "moved") throw errorOf(response, about, askOptions.wholeTimeout ?? askOptions.timeout);
+  host.learnOwner(entityId, response.to, node);
+  const reason = new Error(response.why ?? `The node ${node} does not have the shard`);
+  if (response.isLate) returnedAskErrors.add(reason);
+  return new Undelivered(reason);
+}

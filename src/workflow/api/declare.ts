@@ -1,0 +1,128 @@
+/**
+ * Declares a kind of workflow, by its name or with its code.
+ * @module
+ */
+
+import type { AnyMessage } from "../../actor/message.ts";
+import { declared } from "../../durable/common/declarations.ts";
+import {
+  checkKindName,
+  isWorkflow,
+  type JsonSafe,
+  type Kind,
+  type MessagesCheck,
+  type Workflow,
+} from "../../durable/common/kind.ts";
+import { type KnownOptions, refuseMisplaced, refuseUnknown } from "../../base/options/check_options.ts";
+import { KNOWN_OPTIONS } from "../../durable/common/known_options.ts";
+import type { WorkflowContext } from "./code.ts";
+
+/**
+ * A kind of workflow that was declared with its code, so that `host` needs nothing else.
+ *
+ * @typeParam I The input.
+ * @typeParam R The result.
+ * @typeParam M The messages that the workflow receives while it runs.
+ */
+export interface WorkflowWithCode<in out I, in out R = void, in out M extends AnyMessage = never>
+  extends Workflow<I, R, M> {
+  /** The workflow function, which a later version can list in {@linkcode WorkflowOptions.older}. */
+  readonly code: (input: I, ctx: WorkflowContext<I, M>) => Promise<R>;
+}
+
+/**
+ * Declares a kind of workflow: an async function with durable execution, which resumes after a crash without repeating
+ * its completed steps. The input and result types are inferred from the function.
+ *
+ * Put side effects into {@linkcode WorkflowContext.step}. An uncaught `Rejection` runs the `undo` of each completed
+ * step in reverse order, as in a saga. Any other uncaught error _holds_ the workflow: it is suspended until you fix or
+ * repair it.
+ *
+ * After a cancellation or a return, new steps start only inside {@linkcode WorkflowContext.shield}. An `undo` needs no
+ * shield.
+ *
+ * To receive messages, annotate the context as `WorkflowContext<Input, Messages>`. A function that refers to its own
+ * kind, as in `call(Orders, …)`, needs an explicit return type.
+ *
+ * @param name The name under which the workflows are stored. Do not change it once data exists.
+ * @param code The workflow function. It must be deterministic outside its steps; see {@linkcode WorkflowCode}.
+ * @returns The kind, for {@linkcode Entities.host} and {@linkcode Entities.at}.
+ * @throws {TypeError} If the name is empty, contains a `/`, or is longer than 100 characters.
+ *
+ * @example
+ * ```ts
+ * import { Entities, workflow } from "@cinema/cinema/durable";
+ * import { assertEquals } from "@std/assert";
+ *
+ * const Orders = workflow("order", async ({ cents }: { cents: number }, { step }) => {
+ *   return await step("charge", () => `${cents} paid`);
+ * });
+ *
+ * await using entities = await Entities.open();
+ * entities.host(Orders);
+ * await entities.at(Orders, "17").start({ cents: 900 });
+ * assertEquals(await entities.at(Orders, "17").result(), "900 paid");
+ * ```
+ */
+export function workflow<I = void, R = void, M extends AnyMessage = never>(
+  name: string & JsonSafe<I> & JsonSafe<R> & ([M] extends [never] ? unknown : MessagesCheck<M>),
+  code: (input: I, ctx: WorkflowContext<I, M>) => Promise<R>,
+): WorkflowWithCode<I, R, M>;
+/**
+ * Declares a kind of workflow by name only, for a caller that must not load the code. The compiler checks that the
+ * input, result and messages can be stored.
+ *
+ * Prefer `workflow(name, code)` in the process that hosts the kind.
+ *
+ * @typeParam I The input.
+ * @typeParam R The result.
+ * @typeParam M The messages that the workflow receives.
+ * @param name The name under which the workflows are stored.
+ * @throws {TypeError} If the name is empty, contains a `/`, or is longer than 100 characters.
+ *
+ * @example
+ * ```ts
+ * import { workflow } from "@cinema/cinema/durable";
+ * import { assertEquals } from "@std/assert";
+ *
+ * const Orders = workflow<{ cents: number }, string>("order"); // takes an order, gives a text
+ * assertEquals(Orders.name, "order");
+ * ```
+ */
+export function workflow<I, R = void, M extends AnyMessage = never>(
+  name: string & JsonSafe<I> & JsonSafe<R> & ([M] extends [never] ? unknown : MessagesCheck<M>),
+): Workflow<I, R, M>;
+export function workflow(name: string, code?: unknown, misplaced?: unknown): Kind {
+  refuseMisplaced("workflow()", misplaced ?? code, HOST_HINTS);
+  const kind = { name: checkKindName(name), "~workflow": true };
+  // The second argument may be an index, as in `names.map(workflow)`.
+  return declared(typeof code === "function" ? { ...kind, code } : kind);
+}
+
+const HOST_HINTS = Object.fromEntries(KNOWN_OPTIONS.workflow.names.map((name) => [name, `{ ${name} } in host()`]));
+
+/**
+ * The code and the options of a kind, from the arguments that follow it in `host` or `checkHistories`.
+ *
+ * @throws {TypeError} If a kind that was declared with its code is given another function, or an option is not `known`.
+ */
+export function codeAndOptions(
+  kind: Kind,
+  first: unknown,
+  second: unknown,
+  known: KnownOptions = isWorkflow(kind) ? KNOWN_OPTIONS.workflow : KNOWN_OPTIONS.actor,
+): [code: unknown, options: object] {
+  const { name, code } = kind as Partial<WorkflowWithCode<never>> & Kind;
+  if (code === undefined || !("~workflow" in kind)) {
+    refuseUnknown(known, second);
+    return [first, second ?? {}];
+  }
+  if (typeof first === "function") {
+    throw new TypeError(`Cannot give "${name}" other code: it was declared with its own, so pass only the options`);
+  }
+  refuseUnknown(known, first);
+  refuseMisplaced("The argument after the options", second);
+  // The stored runs of such a kind are strict, whether or not they have the flag `beganStrict`.
+  const options: { readonly strict?: unknown } = first ?? {};
+  return [code, { ...options, strict: options.strict ?? true }];
+}

@@ -1,0 +1,55 @@
+/**
+ * Replays a stored history with the code that fits it.
+ * @module
+ */
+
+import { ignore } from "../../base/waiting/ignore.ts";
+import { MismatchError } from "../api/errors.ts";
+import type { Entry } from "../history/commands.ts";
+import { cancelReasonOf, endingFlagsOf, phaseOf } from "../history/lifecycle.ts";
+import type { AnyCode, Version, Versions } from "../history/versions.ts";
+import type { Progress, ReplayStart } from "../journal/requests.ts";
+import { never, Replay, type ReplayOptions } from "./replay.ts";
+
+export interface StoredHistory extends Pick<Progress, "summary" | "hasCodeEnded" | "entries"> {
+  readonly beginning: Pick<ReplayStart, "version" | "input" | "scheduledAt" | "beganStrict" | "heard">;
+}
+
+/**
+ * Replays the entries that the code has processed. `onOtherVersion` is called if the entries match a code version other
+ * than the stored one.
+ *
+ * @throws {HeldError} If no code fits the history.
+ */
+export async function replayHistory(
+  versions: Versions,
+  { beginning: { version, input, scheduledAt, beganStrict, heard }, entries: all, summary, hasCodeEnded }:
+    StoredHistory,
+  options: Omit<ReplayOptions, "code" | "input" | "scheduledAt" | "wasStrict">,
+  onOtherVersion?: (version: Version) => void,
+): Promise<Replay> {
+  const entries = all.slice(0, heard);
+  // A fork may have copied the return of a lenient run, with the steps that followed it.
+  const isCopied = all[0] !== undefined && "asked" in all[0] && all[0].asked.copiedFrom !== undefined;
+  const wasStrict = endingFlagsOf(summary).isStrict ?? (beganStrict === true && !isCopied);
+  const isLenient = !beganStrict && !versions.strict;
+  const replay = (code: AnyCode, entries: readonly Entry[]) =>
+    Replay.run({ ...options, code, input, scheduledAt, isLenient, beganStrict, wasStrict }, entries);
+  const { step } = summary;
+  // A workflow that is cancelled before its first step has nothing to undo, so it ends even if its code is broken.
+  if (step === undefined && hasCodeEnded) return await replay(never, []);
+  try {
+    return await replay(versions.codeOf(version), entries);
+  } catch (error) {
+    for (const other of error instanceof MismatchError ? versions.alternativesTo(version) : []) {
+      const fitting = await replay(versions.codeOf(other), entries).catch(ignore("The next version may fit"));
+      if (fitting === undefined) continue;
+      onOtherVersion?.(other);
+      return fitting;
+    }
+    const partial = error instanceof MismatchError ? error.replay as Replay : undefined;
+    if (phaseOf(summary) === "undoing" && partial?.canUndo(all)) return partial;
+    if (step !== undefined || cancelReasonOf(summary) === undefined) throw error;
+    return await replay(() => Promise.reject(error), []);
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * Reports messages that a workflow has accepted, and that its code does not get.
+ * @module
+ */
+
+import { deliveryFailed } from "../../durable/host/delivery_retries.ts";
+import { entityIdOf } from "../../store/turn.ts";
+import { decode } from "../../store/value/storable.ts";
+import type { Entry } from "../history/commands.ts";
+import { envelopeOf, type Inbox, type InboxEnvelope, selectorMatches } from "../history/inbox.ts";
+import { hasNextRun, type HistoryView, phaseOf } from "../history/lifecycle.ts";
+import { sliceContainingWaits } from "../history/open.ts";
+import type { JournalTurn } from "./turn.ts";
+
+/** Reports the unreceived messages of a workflow that has ended, or has expired without starting. */
+export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inbox): void {
+  const isStarted = phaseOf(history) !== "unstarted";
+  const isFollowedByRun = hasNextRun(history);
+  const discarded = inbox.map(envelopeOf).filter(({ outlasts }) => !outlasts || !isFollowedByRun);
+  // Skip asks, because their senders get an error anyway.
+  const lost = [...consumedButUnprocessed(history), ...discarded].filter(({ ticket }) => ticket === undefined);
+  if (lost.length === 0) return;
+  const source = isStarted ? "receive" : "tell";
+  const error = new Error(
+    isStarted ? "The workflow has ended without receiving this message" : "The workflow was not started within a day",
+  );
+  for (const { message } of lost) {
+    const failure = { source, messageType: message.type, tries: 1, isRetried: false, error } as const;
+    host.emit(deliveryFailed(entityIdOf(host.name, ctx.key), failure));
+  }
+}
+
+/** Returns the message that a `receive` consumed, if the code was abandoned before it could process it. */
+function consumedButUnprocessed({ entries, heard }: HistoryView): InboxEnvelope[] {
+  const next = entries[heard];
+  if (next === undefined || !("settled" in next) || next.settled.value === undefined) return [];
+  const { name, value, ticket } = next.settled;
+  const isItsReceive = (entry: Entry) =>
+    "asked" in entry && entry.asked.name === name && entry.asked.kind === "receive";
+  return entries.some(isItsReceive) ? [{ message: decode(value), ticket }] : [];
+}
+
+/**
+ * Warns if the latest message stays in the inbox because its `receive` has lost a race, although the code has attached
+ * a `then` callback to that `receive`. The user probably expects the callback to run.
+ */
+export function warnIfReceiveLostRace({ ctx, host, history: { open, inbox } }: JournalTurn): void {
+  if (inbox.length === 0) return;
+  const { message } = envelopeOf(inbox.at(-1)!);
+  if (!sliceContainingWaits(open).some((wait) => wait.isPaused && wait.hasCallback && selectorMatches(wait, message))) {
+    return;
+  }
+  host.warn(ctx.key, {
+    topic: `passed over ${message.type}`,
+    text: `The message "${message.type}" stays in the inbox, because its receive() has lost a race, so the ` +
+      "callback in its then() does not run. If that sets a flag, keep the promise out of races; otherwise call " +
+      "receive() within a function of race()",
+  });
+}

@@ -1,0 +1,114 @@
+/**
+ * Fills a {@linkcode JobBoard} from the store. Nothing else may change the board while one of these reads is awaited.
+ * @module
+ */
+
+import { ADMITTED_STATES, ALL_JOBS, type JobHead, type JobStore, LENDERS } from "../../store/jobs.ts";
+import type { JobBoard } from "./job_board.ts";
+import { type Lane, UNKNOWN } from "./lane.ts";
+import { QUEUE_GROUPS_KEPT, QUEUE_PAGE } from "./limits.ts";
+import type { GroupSettings } from "./messages.ts";
+import type { Group } from "./slots.ts";
+
+/** Where the jobs and the rules of one queue are read. */
+export interface BoardSource {
+  readonly kind: string;
+  readonly store: JobStore;
+  now(): number;
+  /** Reads the settings of groups, in their order. Returns undefined if no group can have any. */
+  settingsOf(groups: readonly string[]): Promise<readonly GroupSettings[]> | undefined;
+}
+
+/** Reads the admitted jobs that the limits of the whole queue count. */
+export async function readHolders(board: JobBoard, { kind, store }: BoardSource): Promise<void> {
+  const { hasLimit, holders } = board.slots;
+  const rows = await store.jobsInStates(kind, hasLimit ? ADMITTED_STATES : ["working"], ALL_JOBS);
+  const known = holders.values().filter(({ state }) => hasLimit || state === "working").toArray();
+  // A job that has stopped working may still have the slot of its group.
+  for (const { group } of known) group.isLoaded = false;
+  board.reconcile(known, rows);
+  for (const { group } of known) board.changed(group);
+}
+
+/** Reads the next page of a lane's sweep. */
+export async function sweep(board: JobBoard, source: BoardSource, lane: Lane): Promise<void> {
+  const heads = await source.store.jobHeads(source.kind, lane.state, lane.beginPage(), QUEUE_PAGE);
+  lane.endPage(heads, source.now());
+  for (const { priority, group } of heads) lane.swept(board.slots.group(group!), priority);
+  for (const { group } of heads) board.changed(board.slots.group(group!));
+}
+
+/** Reads the groups, lines and loans that the board lacks. The holders come first: one may have joined a line again. */
+export async function load(board: JobBoard, source: BoardSource): Promise<void> {
+  const { unloaded } = board;
+  if (unloaded.length > 0) await loadGroups(board, source, unloaded);
+  await allEnded([...board.lanes.map((lane) => readLines(board, source, lane)), readLoans(board, source)]);
+}
+
+/** Reads a page of the groups with jobs in a lane, and has them all loaded again. Returns where to continue. */
+export async function audit(
+  board: JobBoard,
+  { kind, store }: BoardSource,
+  [lane, after]: readonly [Lane, JobHead],
+): Promise<JobHead | undefined> {
+  const heads = await store.jobHeads(kind, lane.state, after, QUEUE_PAGE);
+  for (const { priority, group } of heads) if (!lane.willSweep(priority)) board.doubt(group!);
+  return heads[QUEUE_PAGE - 1];
+}
+
+async function loadGroups(board: JobBoard, source: BoardSource, groups: readonly Group[]): Promise<void> {
+  const settings = await source.settingsOf(groups.map(({ name }) => name));
+  for (const [at, group] of groups.entries()) {
+    group.rule = settings?.[at]?.rule;
+    group.isThrottled = settings?.[at]?.isThrottled ?? false;
+  }
+  const limited = groups.filter((group) => board.slots.hasGroupLimit(group));
+  if (limited.length > 0) {
+    const names = limited.map(({ name }) => name);
+    const rows = await source.store.jobsOfGroups(source.kind, ADMITTED_STATES, names, ALL_JOBS);
+    board.reconcile(limited.flatMap(({ holders }) => [...holders]), rows);
+  }
+  for (const group of groups) {
+    group.isLoaded = true;
+    // The group may have been forgotten while it was blocked, and have come back for a job of the other lane.
+    if (settings !== undefined || board.slots.hasGroupLimit(group)) board.waiting.expect(group, UNKNOWN);
+    board.changed(group);
+  }
+}
+
+async function readLines(board: JobBoard, { kind, store }: BoardSource, lane: Lane): Promise<void> {
+  const lines = board.linesToRead(lane).filter(({ group }) => group.isLoaded);
+  if (lines.length === 0) return;
+  const share = Math.max(1, Math.min(Math.floor(QUEUE_GROUPS_KEPT / lane.lines.size), QUEUE_PAGE));
+  // The jobs whose grants are on their way are read too. One further row shows whether the line has more.
+  const byLimit = Map.groupBy(lines, ({ group }) => 2 ** Math.ceil(Math.log2(share + 1 + pendingIn(group))));
+  await allEnded([...byLimit].map(async ([limit, own]) => {
+    const rows = await store.jobsOfGroups(kind, [lane.state], own.map(({ group }) => group.name), limit);
+    const byGroup = Map.groupBy(rows, ({ group }) => group);
+    for (const line of own) {
+      const jobs = byGroup.get(line.group.name) ?? [];
+      lane.fill(line, jobs.filter((job) => !board.isGranted(job)), jobs.length === limit);
+      board.changed(line.group);
+    }
+  }));
+}
+
+function pendingIn({ holders, working }: Group): number {
+  return working === 0 ? 0 : holders.values().reduce((count, { isPending }) => count + Number(isPending), 0);
+}
+
+async function readLoans(board: JobBoard, { kind, store }: BoardSource): Promise<void> {
+  for (const field of LENDERS) {
+    const unread = board.unreadLenders[field];
+    if (unread.size === 0) continue;
+    const ids = [...unread];
+    const jobs = await store.borrowers(kind, field, ids);
+    for (const id of ids) unread.delete(id);
+    board.setLoans(field, ids, jobs);
+  }
+}
+
+/** Like `Promise.all`, but a failure waits for the other reads, which must not change the board later. */
+async function allEnded(reads: readonly Promise<void>[]): Promise<void> {
+  for (const result of await Promise.allSettled(reads)) if (result.status === "rejected") throw result.reason;
+}

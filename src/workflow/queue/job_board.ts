@@ -1,0 +1,240 @@
+/**
+ * Everything that a dispatcher knows of its jobs, and the choice of the next one. It neither waits nor reads.
+ * @module
+ */
+
+import { compareVersions, type LenderField, LENDERS, type StoredJob } from "../../store/jobs.ts";
+import { Lane, type Line, UNKNOWN } from "./lane.ts";
+import { QUEUE_PAGE } from "./limits.ts";
+import { type JobChange, shortIdOf } from "./messages.ts";
+import { type Group, type Holder, Slots } from "./slots.ts";
+
+/** The first waiting job that may share the slot of an admitted caller. */
+interface Loan {
+  readonly field: LenderField;
+  readonly job: StoredJob;
+  readonly group: Group;
+}
+
+/** What a dispatcher does next: grant a job, read a page of a lane's sweep, load groups and lines, or nothing. */
+export type Move = StoredJob | Lane | "load" | undefined;
+
+/** The admitted jobs, the lanes of the jobs that want a slot, and the loans between jobs. */
+export class JobBoard {
+  readonly slots: Slots = new Slots();
+  readonly waiting: Lane = new Lane("waiting", (group) => !this.slots.mayBeginIn(group));
+  readonly ready: Lane = new Lane("ready", (group) => !this.slots.mayWorkIn(group));
+  readonly lanes: readonly Lane[] = [this.waiting, this.ready];
+  /** The ids of the holders whose first borrowers have to be read. */
+  readonly unreadLenders: Readonly<Record<LenderField, Set<string>>> = { lender: new Set(), groupLender: new Set() };
+  /** Whether the last call of `next` has found a job that waits only for the queue's rate. */
+  waitsForRate = false;
+  /** By field and lender. */
+  readonly #loans: Map<string, Loan> = new Map();
+  /** The groups that may have no reason left to stay in memory. */
+  readonly #untidy: Set<Group> = new Set();
+
+  /** Applies a committed change of a row, unless a later one is known. */
+  apply(change: JobChange): void {
+    const { key, state, priority, place } = change;
+    const holder = this.slots.holders.get(shortIdOf(key));
+    const order = holder === undefined ? 1 : compareVersions(change, holder);
+    if (holder !== undefined && order > 0) this.#replace(holder, change);
+    if (order <= 0) return;
+    const group = this.slots.groups.get(change.group);
+    if (state === "waiting" || state === "ready") {
+      const lane = this[state];
+      if (group !== undefined || !lane.willSweep(priority)) {
+        // A job that has not taken its slot returns to its position, which is before the jobs that were read.
+        const hasReturned = holder !== undefined && (holder.isPending || state === "waiting");
+        lane.expect(group ?? this.slots.group(change.group), hasReturned ? UNKNOWN : priority, place);
+      }
+    } else if (group !== undefined && holder?.state !== "working") {
+      for (const lane of this.lanes) lane.take(group, key);
+      this.#untidy.add(group);
+    }
+    for (const field of LENDERS) this.#rereadLoan(field, change[field]);
+  }
+
+  /** Notes that anything about a group may have changed. */
+  doubt(name: string): void {
+    const group = this.slots.group(name);
+    group.isLoaded = false;
+    for (const lane of this.lanes) lane.expect(group, UNKNOWN);
+  }
+
+  /** Replaces the `known` holders by the rows that a read has found. Grants that await a reply stay. */
+  reconcile(known: Iterable<Holder>, rows: readonly StoredJob[]): void {
+    const found = new Set(rows.map(({ key }) => key));
+    for (const holder of [...known]) if (!holder.isPending && !found.has(holder.key)) this.lose(holder);
+    for (const row of rows) {
+      const earlier = this.slots.holders.get(shortIdOf(row.key));
+      if (earlier?.isPending && compareVersions(row, earlier) <= 0) continue;
+      const holder = this.slots.put(row);
+      if (earlier !== undefined) this.changed(earlier.group);
+      if (holder?.group !== earlier?.group || holder === undefined) this.changed(this.slots.group(row.group));
+      for (const field of LENDERS) this.#rereadLoan(field, holder?.id);
+    }
+  }
+
+  /** Frees the slots of a job whose row is unknown. It may be waiting again, and then goes first. */
+  lose(holder: Holder): void {
+    this.slots.remove(holder);
+    for (const lane of this.lanes) lane.expect(holder.group, UNKNOWN);
+    for (const field of LENDERS) this.#rereadLoan(field, holder[field]);
+    this.changed(holder.group);
+  }
+
+  /** Replaces the loans of the holders `ids` by the borrowers that a read has found. */
+  setLoans(field: LenderField, ids: readonly string[], jobs: readonly StoredJob[]): void {
+    for (const id of ids) this.#endLoan(`${field} ${id}`);
+    for (const job of jobs) {
+      if (!this.isGranted(job)) {
+        this.#loans.set(`${field} ${job[field]}`, { field, job, group: this.slots.group(job.group) });
+      }
+    }
+  }
+
+  /** Whether a row that was read has a grant on its way. A later row of the key shows how that grant has ended. */
+  isGranted(job: StoredJob): boolean {
+    const holder = this.slots.holders.get(shortIdOf(job.key));
+    if (holder === undefined) return false;
+    if (compareVersions(job, holder) <= 0) return holder.isPending;
+    this.#replace(holder, job);
+    return false;
+  }
+
+  /** The groups that have to be loaded before a job can be chosen, up to about a page of each lane. */
+  get unloaded(): Group[] {
+    const lines = this.lanes.flatMap((lane) => this.linesToRead(lane));
+    const groups = new Set([...lines, ...this.#loans.values()].map(({ group }) => group));
+    return [...groups].filter(({ isLoaded }) => !isLoaded);
+  }
+
+  /** The next page of the lines that have to be read, which includes the first line. */
+  linesToRead({ unread, first }: Lane): Line[] {
+    const lines = new Set(unread.values().take(QUEUE_PAGE));
+    return [...first !== undefined && unread.has(first) ? lines.add(first) : lines];
+  }
+
+  /** Whether to load even without a free slot, so that lines of blocked groups do not pile up. */
+  get needsLoad(): boolean {
+    return this.#hasUnreadLenders ||
+      this.lanes.some(({ unread, first }) => unread.size >= QUEUE_PAGE || first?.priority === UNKNOWN);
+  }
+
+  /** Decides the next move. `hasRate` tells whether the queue's rate may allow a further job to begin. */
+  next(now: number, hasRate: boolean): Move {
+    const { slots } = this;
+    this.waitsForRate = false;
+    if (!slots.mayWork) return undefined;
+    if (this.#hasUnreadLenders) return "load";
+    const borrower = this.#loans.size === 0 ? undefined : this.#nextBorrower();
+    const newJob = borrower ?? (slots.hasSlotFor(undefined) ? nextIn(this.waiting, now) : undefined);
+    if (newJob !== undefined && !isJob(newJob)) return newJob;
+    const returning = nextIn(this.ready, now);
+    if (returning !== undefined && !isJob(returning)) return returning;
+    if (newJob === undefined || (returning && !borrower && this.#precedes(returning, newJob))) return returning;
+    if (hasRate) return newJob;
+    this.waitsForRate = true;
+    // A retry that counts for the rate would take the slot of `concurrency` that the new job is waiting to use.
+    return returning?.isRated && slots.limits.concurrency !== undefined ? undefined : returning;
+  }
+
+  /** Counts a job as working, before its grant is sent. */
+  take(job: StoredJob): Holder {
+    const holder = this.slots.put({ ...job, state: "working" }, true)!;
+    const { group } = holder;
+    group.turn = this.slots.nextTurn();
+    (job.state === "ready" ? this.ready : this.waiting).take(group, job.key);
+    for (const field of LENDERS) if (job[field] !== undefined) this.#endLoan(`${field} ${job[field]}`);
+    this.changed(group);
+    return holder;
+  }
+
+  /** Undoes `take` for a waiting job, whose grant was not sent. */
+  putBack(holder: Holder, job: StoredJob): void {
+    this.slots.remove(holder);
+    this.waiting.putBack(holder.group, job);
+    for (const field of LENDERS) this.#rereadLoan(field, job[field]);
+    this.changed(holder.group);
+  }
+
+  /** Must be called after each change of a group. */
+  changed(group: Group): void {
+    for (const lane of this.lanes) lane.rank(group);
+    this.#untidy.add(group);
+  }
+
+  /** Forgets the groups that are blocked or have no jobs, and those that do not fit. */
+  tidy(): void {
+    for (const lane of this.lanes) for (const group of lane.shrink()) this.#untidy.add(group);
+    if (this.#untidy.size === 0 || this.#hasUnreadLenders) return;
+    for (const { group } of this.#loans.values()) this.#untidy.delete(group);
+    for (const group of this.#untidy) {
+      if (this.slots.groups.get(group.name) !== group || this.lanes.some((lane) => lane.serves(group))) continue;
+      if (this.slots.forget(group)) { for (const lane of this.lanes) lane.drop(group); }
+    }
+    this.#untidy.clear();
+  }
+
+  get #hasUnreadLenders(): boolean {
+    return this.unreadLenders.lender.size + this.unreadLenders.groupLender.size > 0;
+  }
+
+  #replace(holder: Holder, change: JobChange): void {
+    const { group } = holder;
+    this.slots.put(change);
+    // A group also goes to the back when a job stops, so that one with long jobs cannot keep all slots.
+    const hasStopped = change.state === undefined || (holder.state === "working" && change.state !== "working");
+    if (hasStopped) group.turn = this.slots.nextTurn();
+    for (const field of LENDERS) this.#rereadLoan(field, holder[field]);
+    this.changed(group);
+  }
+
+  #rereadLoan(field: LenderField, id: string | undefined): void {
+    if (id !== undefined && this.#mayLend(field, id)) this.unreadLenders[field].add(id);
+  }
+
+  #mayLend(field: LenderField, id: string): boolean {
+    const { slots } = this;
+    if (field === "lender") return slots.hasLimit && slots.count.mayLend(id);
+    const group = slots.holders.get(id)?.group;
+    return group !== undefined && slots.hasGroupLimit(group) && group.slots.mayLend(id);
+  }
+
+  #endLoan(name: string): void {
+    const loan = this.#loans.get(name);
+    if (loan !== undefined) this.#untidy.add(loan.group);
+    this.#loans.delete(name);
+  }
+
+  /** A job that shares its caller's slot precedes all others, because the caller waits for it. */
+  #nextBorrower(): StoredJob | "load" | undefined {
+    for (const [name, { field, job, group }] of this.#loans) {
+      if (!group.isLoaded) return "load";
+      // The end of a group's pause or throttle reads its loans again.
+      const isSuspended = field === "groupLender" && (group.isThrottled || group.rule?.pausedUntil !== undefined);
+      if (isSuspended || !this.#mayLend(field, job[field]!)) this.#endLoan(name);
+      else if (this.slots.hasSlotFor(job.lender) && this.slots.mayBeginIn(group, job.groupLender)) return job;
+    }
+    return undefined;
+  }
+
+  /** Whether a ready job goes before a waiting one. */
+  #precedes(returning: StoredJob, newJob: StoredJob): boolean {
+    if (returning.priority !== newJob.priority) return returning.priority < newJob.priority;
+    if (returning.group === newJob.group) return returning.place! <= newJob.run;
+    return this.slots.group(returning.group).turn < this.slots.group(newJob.group).turn;
+  }
+}
+
+export function isJob(move: Move): move is StoredJob {
+  return typeof move === "object" && !(move instanceof Lane);
+}
+
+function nextIn(lane: Lane, now: number): Move {
+  if (lane.needsSweep(now)) return lane;
+  const { first } = lane;
+  return first === undefined ? undefined : lane.unread.has(first) ? "load" : first.jobs.at(-1);
+}

@@ -1,0 +1,203 @@
+/**
+ * The order in which the jobs of one state get their slots: by priority, and then the groups take turns.
+ *
+ * A lane has a _line_ for each group that it knows to have such jobs, with the first few of them. The line of a blocked
+ * group is dropped, and comes back with the change that unblocks the group, so blocked groups cost nothing.
+ *
+ * A _sweep_ through the store's index finds the other groups: once at the start, and again whenever there were too many
+ * lines to keep. The groups then take turns in the order of the sweep.
+ * @module
+ */
+
+import { Heap } from "../../base/data/heap.ts";
+import { compareJobs, type JobHead, type StoredJob } from "../../store/jobs.ts";
+import { QUEUE_GROUPS_KEPT, QUEUE_PAGE, SWEEP_PAUSE_MS } from "./limits.ts";
+import type { Group } from "./slots.ts";
+
+/** The priority of a line about which nothing is known. Such a line is read at once. */
+export const UNKNOWN: number = Number.NEGATIVE_INFINITY;
+
+/** The position before all jobs. */
+export const FIRST_HEAD: JobHead = { priority: -Number.MAX_VALUE, group: undefined };
+
+/** The first jobs of one group in a lane. */
+export interface Line {
+  readonly group: Group;
+  /** In reverse order. It is empty while the line has to be read. */
+  jobs: StoredJob[];
+  /** The priority of the first job. While the line has to be read, no job has a lower one. */
+  priority: number;
+  /** Whether the store may have further jobs. */
+  hasMore: boolean;
+  /** The line's valid entry in the heap, if it has one. */
+  rank: Rank | undefined;
+}
+
+interface Rank {
+  readonly line: Line;
+  readonly priority: number;
+  readonly turn: number;
+}
+
+/** The waiting jobs of a queue, or its ready ones, as far as they are in memory. */
+export class Lane {
+  readonly state: "waiting" | "ready";
+  readonly lines: Map<Group, Line> = new Map();
+  /** The lines that have to be read, except those that are known to be blocked. */
+  readonly unread: Set<Line> = new Set();
+  readonly #isBlocked: (group: Group) => boolean;
+  readonly #ranks: Heap<Rank> = new Heap((a, b) => (a.priority - b.priority || a.turn - b.turn) < 0);
+  /** How far the current sweep has come, if there is one. */
+  #cursor: JobHead | undefined = FIRST_HEAD;
+  /** The lowest priority of the lines that were forgotten since the current sweep began. */
+  #forgotten = Infinity;
+  /** Swept groups get negative turns, and so precede all that were served. */
+  #sweptTurns = -Number.MAX_SAFE_INTEGER;
+  /** How many jobs may be taken, and until when, before the sweep has to continue. */
+  #credit = 0;
+  #creditUntil = 0;
+  #shrinksAt = 2 * QUEUE_GROUPS_KEPT;
+
+  /** `isBlocked` tells whether a loaded group's own limits keep out the jobs of this lane. */
+  constructor(state: Lane["state"], isBlocked: (group: Group) => boolean) {
+    this.state = state;
+    this.#isBlocked = isBlocked;
+  }
+
+  /** The line that is served next, among those in memory. It may still have to be read. */
+  get first(): Line | undefined {
+    for (let rank; (rank = this.#ranks.peek()) !== undefined; this.#ranks.pop()) {
+      if (rank.line.rank === rank) return rank.line;
+    }
+    return undefined;
+  }
+
+  /** Whether the store may have a group that precedes the first line. */
+  needsSweep(now: number): boolean {
+    const unseen = Math.min(this.#cursor?.priority ?? Infinity, this.#forgotten);
+    const { first } = this;
+    if (first === undefined || unseen !== first.priority) return unseen < (first?.priority ?? Infinity);
+    return first.group.turn > 0 && (this.#credit <= 0 || now >= this.#creditUntil);
+  }
+
+  /** Returns the position after which the next page of the sweep begins. */
+  beginPage(): JobHead {
+    const { priority = Infinity, group } = this.#cursor ?? {};
+    if (this.#forgotten < priority || (this.#forgotten === priority && group === undefined)) {
+      this.#cursor = { priority: this.#forgotten, group: undefined };
+      this.#forgotten = Infinity;
+    }
+    return this.#cursor!;
+  }
+
+  /** Records that a page has been read. Its groups are passed to `swept`. */
+  endPage(heads: readonly JobHead[], now: number): void {
+    this.#cursor = heads[QUEUE_PAGE - 1];
+    this.#credit = QUEUE_PAGE;
+    this.#creditUntil = now + SWEEP_PAUSE_MS;
+  }
+
+  /** Lets a group that the sweep has found go before those that were served. */
+  swept(group: Group, priority: number): void {
+    if (group.turn > 0) group.turn = ++this.#sweptTurns;
+    if (!this.lines.get(group)?.jobs.length) this.expect(group, priority);
+  }
+
+  /** Makes a later sweep find all groups from this priority on. */
+  sweepAgain(priority: number = UNKNOWN): void {
+    this.#forgotten = Math.min(this.#forgotten, Math.max(priority, FIRST_HEAD.priority));
+  }
+
+  /** Whether the lane is crowded, and a sweep will find any job of this priority. */
+  willSweep(priority: number): boolean {
+    return this.lines.size >= QUEUE_GROUPS_KEPT && priority >= this.#forgotten;
+  }
+
+  /** Notes that a group may have a new job. The jobs that were read stay, unless it precedes one of them. */
+  expect(group: Group, priority: number, place = 0): void {
+    let line = this.lines.get(group);
+    if (line === undefined) this.lines.set(group, line = { group, jobs: [], priority, hasMore: true, rank: undefined });
+    const [last] = line.jobs;
+    line.hasMore = true;
+    if (last !== undefined && (priority - last.priority || place - (last.place ?? 0)) >= 0) return;
+    line.jobs = [];
+    line.priority = Math.min(line.priority, priority);
+    this.rank(group);
+  }
+
+  /** Sets the jobs that a read has found. */
+  fill(line: Line, jobs: StoredJob[], hasMore: boolean): void {
+    line.jobs = jobs.sort((a, b) => compareJobs(b, a));
+    line.hasMore = hasMore;
+    this.#changed(line);
+  }
+
+  /** Removes a job that has got its slot, or has left. */
+  take(group: Group, key: string): void {
+    const line = this.lines.get(group);
+    const at = line?.jobs.findLastIndex((job) => job.key === key) ?? -1;
+    if (at === -1) return;
+    line!.jobs.splice(at, 1);
+    this.#credit--;
+    this.#changed(line!);
+  }
+
+  /** Undoes `take`. */
+  putBack(group: Group, job: StoredJob): void {
+    const line = this.lines.get(group);
+    const last = line?.jobs[0];
+    if (last === undefined || compareJobs(job, last) > 0) this.expect(group, job.priority);
+    else this.fill(line!, [...line!.jobs, job], line!.hasMore);
+  }
+
+  /** Must be called after each change of a group's turn, or of what blocks it. */
+  rank(group: Group): void {
+    const line = this.lines.get(group);
+    if (line === undefined) return;
+    const isBlocked = group.isLoaded && this.#isBlocked(group);
+    if (!isBlocked && (line.jobs.length === 0 || !group.isLoaded)) this.unread.add(line);
+    else this.unread.delete(line);
+    const { priority, rank } = line;
+    if (isBlocked) line.rank = undefined;
+    else if (rank?.priority !== priority || rank.turn !== group.turn) {
+      this.#ranks.push(line.rank = { line, priority, turn: group.turn });
+      if (this.#ranks.size > 2 * this.lines.size + QUEUE_PAGE) this.#ranks.retain((one) => one.line.rank === one);
+    }
+  }
+
+  /** Whether more than `count` jobs were read, and are not blocked. */
+  hasMoreJobsThan(count: number): boolean {
+    return this.lines.values().some(({ jobs, rank }) => rank !== undefined && (count -= jobs.length) < 0);
+  }
+
+  /** Whether the group has a line that is not known to be blocked. */
+  serves(group: Group): boolean {
+    return this.lines.get(group)?.rank !== undefined;
+  }
+
+  drop(group: Group): void {
+    const line = this.lines.get(group);
+    if (line === undefined) return;
+    line.rank = undefined;
+    this.lines.delete(group);
+    this.unread.delete(line);
+  }
+
+  /** Forgets the last lines if there are too many, and returns their groups. */
+  shrink(): Group[] {
+    if (this.lines.size <= this.#shrinksAt) return [];
+    const ranks = this.lines.values().flatMap(({ rank }) => rank ? [rank] : []).toArray();
+    const last = ranks.sort((a, b) => a.priority - b.priority || a.turn - b.turn).slice(QUEUE_GROUPS_KEPT);
+    if (last.length > 0) this.sweepAgain(last[0]!.priority);
+    for (const { line } of last) this.drop(line.group);
+    // Blocked groups with working jobs keep their lines, and must not cause a sort for each job.
+    this.#shrinksAt = Math.max(this.lines.size, QUEUE_GROUPS_KEPT) + QUEUE_GROUPS_KEPT;
+    return last.map(({ line }) => line.group);
+  }
+
+  #changed(line: Line): void {
+    if (line.jobs.length === 0 && !line.hasMore) return this.drop(line.group);
+    line.priority = line.jobs.at(-1)?.priority ?? line.priority;
+    this.rank(line.group);
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * What the parts of a queue tell each other. None of it is stored.
+ * @module
+ */
+
+import { keepDistinct } from "../../base/data/short_text.ts";
+import type { Message } from "../../actor/message.ts";
+import type { ErrorCode } from "../../durable/common/error_codes.ts";
+import type { JobRow, JobState, JobVersion, LenderField } from "../../store/jobs.ts";
+import type { GroupRule, RuleCounts } from "./group_rules.ts";
+import { QUEUE_ID_LENGTH_MAX } from "./limits.ts";
+import type { Limits, QueueOverrides, QueueStatus } from "./options.ts";
+
+/** The built-in kind of all queues. The key of a queue is the name of its kind of workflow. */
+export const QUEUE_KIND = "cinema.queue";
+
+/** Shortens a job key or a group name so that it fits into an index. */
+export function shortIdOf(text: string): string {
+  return keepDistinct(text, QUEUE_ID_LENGTH_MAX);
+}
+
+/** What a queue actor stores about the whole queue. */
+export interface QueueSettings {
+  /** The limits in force. */
+  readonly limits: Limits;
+  /** The limits without the overrides. */
+  readonly hosted: Limits;
+  readonly overrides: QueueOverrides | undefined;
+  readonly isPaused: boolean;
+  /** The end of a timed pause, unless the queue is also paused indefinitely. */
+  readonly pausedUntil: number | undefined;
+  /** Undefined if no group is paused or has overrides. */
+  readonly ruleCounts: RuleCounts | undefined;
+  /** How many waiting jobs of an earlier format have no row yet. Undefined once the queue is migrated. */
+  readonly unmigrated: number | undefined;
+}
+
+/** What a queue actor stores about one group. */
+export interface GroupSettings {
+  readonly rule: GroupRule | undefined;
+  /** Whether the group has used up its rate. */
+  readonly isThrottled: boolean;
+}
+
+/** Whether the rates allow a job to begin. If not, it names the obstacle. */
+export type RateVerdict = "booked" | "group" | "queue";
+
+/** The time that is reserved for a retry, or when to ask again. Times are in Unix milliseconds. */
+export type Booking = number | { readonly askAt: number };
+
+/** A JSON-serializable form of {@linkcode QueueStatus}. */
+export interface StoredStatus extends Omit<QueueStatus, keyof Limits> {
+  /** The limits in force. */
+  readonly limits: Limits;
+  /** The limits without the overrides. */
+  readonly hosted: Limits;
+  readonly ruleCounts: RuleCounts | undefined;
+}
+
+/** A committed change of a job's row. Without a `state`, the row was deleted. */
+export interface JobChange extends Omit<JobRow, "state"> {
+  readonly key: string;
+  readonly state?: JobState | undefined;
+}
+
+/** The changes that a process has committed since its last report. They are hints, which may be lost or late. */
+export interface JobReport {
+  readonly name: "queue.report";
+  readonly changes: readonly JobChange[];
+  /** Undefined if the process hosts the kind without a queue. */
+  readonly limits: Limits | undefined;
+  /** Whether earlier changes may have gone unreported. */
+  readonly needsAudit: boolean;
+}
+
+/** A request to the shard that has a queue's actor. */
+export type QueueOperation =
+  | JobReport
+  | { readonly name: "queue.status"; readonly group: string | undefined }
+  | { readonly name: "queue.bookRetry" };
+
+/** A dispatcher's decision about a job. It is committed only while `term` is the latest. */
+interface Decision extends JobVersion, Message<DecisionReply | undefined> {
+  readonly term: string;
+}
+
+/** The job's row after the decision, if it has one. There is no reply if the term has ended. */
+export interface DecisionReply {
+  readonly job: JobRow | undefined;
+}
+
+/** Gives a slot to a job that is waiting or ready. It has no effect if the row has changed since it was read. */
+export interface Grant extends Decision {
+  readonly type: "grant";
+  /** With a rate limit, the time at which the job was counted. */
+  readonly at?: number | undefined;
+  /** An overridden `concurrency`, which the default `maxSteps` follows. */
+  readonly concurrency?: number | undefined;
+}
+
+/** The verdict of the `busy` policy on a run: it is dismissed for a `reason`, or else may wait for a slot. */
+export interface Judgement extends Decision {
+  readonly type: "judge";
+  readonly reason?: string | undefined;
+  readonly code?: ErrorCode | undefined;
+}
+
+/** What a queue of the formats 3 to 5 has stored about a job. The field names are stored in tells. */
+export interface OldJob extends Pick<JobRow, "run" | "group" | "priority" | "isDismissed"> {
+  /** Orders the jobs that started in the same millisecond. Undefined sorts last. */
+  readonly rank?: number | undefined;
+  /** Whether the job was moved to the front. */
+  readonly goesFirst?: boolean | undefined;
+  /** Whether the job had its own slot or a borrowed one, even if it had not begun. */
+  readonly hadSlot?: boolean | undefined;
+  /** Undefined if the queue had not received the job yet. */
+  readonly lenders?: Pick<JobRow, LenderField> | undefined;
+  /** Set if the job was ready. */
+  readonly wait?: Pick<JobRow, "place" | "since" | "isRated"> | undefined;
+}
+
+/** Asks a journal to write its row, if it has a job of the formats 3 to 5. */
+export interface Adopt extends Message {
+  readonly type: "adopt";
+  readonly job?: OldJob | undefined;
+  /** The key of a workflow of the same kind that has called the job. */
+  readonly caller?: string | undefined;
+}
+
+/** A stored tell of the formats 3 to 5: the `busy` policy has skipped or replaced the run that began at `startedAt`. */
+export interface Dismiss extends Message, Pick<Judgement, "code"> {
+  readonly type: "dismiss";
+  readonly startedAt: number;
+  readonly reason: string;
+}

@@ -1,0 +1,131 @@
+/**
+ * The configuration of a kind of workflow, which all shards of this process share.
+ * @module
+ */
+
+import type { Runtime } from "../../actor/runtime/life/runtime.ts";
+import { Queue } from "../../base/data/queue.ts";
+import { Semaphore } from "../../base/waiting/semaphore.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import { checkIdleTimeout } from "../../durable/actor/hosted_kind.ts";
+import type { DurableEvent } from "../../durable/common/events.ts";
+import { IDLE_TIMEOUT_MS } from "../../durable/common/limits.ts";
+import type { HostedWorkflow } from "../../durable/host/features.ts";
+import type { Shard } from "../../durable/host/shard.ts";
+import { JobReporter } from "../queue/job_reporter.ts";
+import type { WorkflowOptions } from "../api/kind.ts";
+import { checkStepDefaults, type StepDefaults } from "../api/step_defaults.ts";
+import { WarnedTopics } from "../api/warning.ts";
+import type { TimeSliceWait } from "../code/activations.ts";
+import type { EndCause } from "../history/lifecycle.ts";
+import { checkKeep, type RetentionPeriods } from "../history/retention.ts";
+import { type AnyCode, Versions } from "../history/versions.ts";
+import { Backfill } from "../index/backfill.ts";
+import { Admission } from "../journal/admission.ts";
+import { Invitations } from "../lending/protocol.ts";
+import { REPLAYS_MAX, STEPS_MAX } from "../limits.ts";
+import type { WorkflowProcess } from "../steps/process.ts";
+import { ResultPacer } from "../steps/result_pacer.ts";
+import { StepPermits } from "../steps/step_permits.ts";
+import { WorkflowBacklog } from "./backlog.ts";
+import { Workflows } from "./workflows.ts";
+
+/** A kind of workflow that this process hosts. */
+export class HostedWorkflowKind implements HostedWorkflow {
+  readonly name: string;
+  readonly codes: Versions;
+  readonly warned: WarnedTopics = new WarnedTopics();
+  /** How many workflows have ended in this process. */
+  readonly ended: Record<EndCause, number> = { done: 0, failed: 0, timeout: 0, cancelled: 0 };
+  readonly steps: StepDefaults;
+  /**
+   * The limit of concurrent steps. Unless the `maxSteps` option is set, it follows a `concurrency` that `limitQueue`
+   * overrides.
+   */
+  maxSteps: number;
+  /** Limits concurrent steps. */
+  readonly permits: StepPermits;
+  readonly results: ResultPacer = new ResultPacer();
+  readonly backlog: WorkflowBacklog;
+  /** Limits concurrent replays. */
+  readonly replays: Semaphore = new Semaphore(REPLAYS_MAX);
+  readonly idleTimeout: number;
+  /** How long a finished workflow is retained before it is deleted. */
+  readonly keep: RetentionPeriods | undefined;
+  readonly admission: Admission;
+  readonly jobReporter: JobReporter;
+  readonly invitations: Invitations | undefined;
+  /** Unloads the journal of each job that has recently joined the queue, oldest first. */
+  readonly recentJobs: Queue<() => void> = new Queue();
+  /** Whether retries count towards the queue's rate limit. */
+  readonly countsRetries: boolean;
+  readonly hasUnboundedQueue: boolean;
+  /** Whether the queue has the option `group`; undefined if the kind has no queue. */
+  readonly hasQueueGroups: boolean | undefined;
+  readonly backfill: Backfill;
+  readonly hasDelay: boolean;
+  readonly process: WorkflowProcess;
+  /** Undefined if the kind is hosted with `maxSteps`. */
+  readonly #defaultMaxSteps: number | undefined;
+
+  /** @throws {TypeError | RangeError} If an option is wrong. */
+  constructor(
+    name: string,
+    code: AnyCode,
+    options: WorkflowOptions<unknown, unknown, AnyMessage>,
+    process: WorkflowProcess,
+  ) {
+    this.admission = new Admission(name, options);
+    const { limits } = this.admission;
+    const { maxSteps = Math.max(STEPS_MAX, limits?.concurrency ?? 0), idleTimeout = IDLE_TIMEOUT_MS } = options;
+    if (!(maxSteps >= 1)) {
+      throw new RangeError(`Cannot host "${name}": maxSteps must be at least 1, but is ${maxSteps}`);
+    }
+    this.name = name;
+    this.hasDelay = options.delay !== undefined;
+    this.jobReporter = new JobReporter(name, limits);
+    this.invitations = limits && new Invitations();
+    this.codes = new Versions(name, code, options);
+    this.steps = checkStepDefaults(name, options.steps);
+    this.maxSteps = maxSteps;
+    this.#defaultMaxSteps = options.maxSteps === undefined ? maxSteps : undefined;
+    this.permits = new StepPermits(maxSteps, process);
+    this.backlog = new WorkflowBacklog(this.permits, maxSteps);
+    this.idleTimeout = checkIdleTimeout(name, idleTimeout);
+    this.keep = checkKeep(name, options.keep);
+    this.countsRetries = options.queue?.rate?.countRetries ?? false;
+    this.hasUnboundedQueue = limits !== undefined && (limits.concurrency ?? limits.limit) === undefined;
+    this.hasQueueGroups = limits && Boolean(options.queue!.group);
+    this.backfill = new Backfill(name);
+    this.process = process;
+  }
+
+  /** Time-slices workflow code, except in low memory: new runs would pile up, and cannot be parked until they run. */
+  readonly awaitTimeSlice: TimeSliceWait = () =>
+    this.backlog.fillsHeap ? undefined : this.process.eventLoop.slices.code.wait(this.name);
+
+  /** Lets the default `maxSteps` follow the override of `concurrency` that came with an admission, if there was one. */
+  followConcurrency(concurrency = 0): void {
+    if (this.#defaultMaxSteps === undefined) return;
+    const maxSteps = Math.max(this.#defaultMaxSteps, concurrency);
+    if (maxSteps === this.maxSteps) return;
+    this.maxSteps = maxSteps;
+    this.permits.resize(maxSteps);
+    this.backlog.resize(maxSteps);
+  }
+
+  get versionRank(): number {
+    return this.codes.rank;
+  }
+
+  /**
+   * See `ShardWorkflows.hostedWorkflow`. The caller queues as a replay does: for a permit, and then for a time slice.
+   */
+  awaitReplays(): Promise<void> | undefined {
+    return this.backlog.isHeavy ? this.replays.run(async () => await this.awaitTimeSlice()) : undefined;
+  }
+
+  open(shard: Shard, runtime: Runtime, emit: (event: DurableEvent) => void): Workflows {
+    return new Workflows(this, shard, runtime, emit);
+  }
+}

@@ -1,0 +1,23 @@
+/**
+ * The state shared by the steps of all workflow kinds.
+ *
+ * @module
+ */
+
+import { Semaphore } from "../../base/waiting/semaphore.ts";
+import type { EventLoop } from "../../durable/host/event_loop.ts";
+
+/** The state shared by all workflows of one `Entities`. */
+export class WorkflowProcess {
+  /** Runs the steps that may have crashed a process one at a time. */
+  readonly quarantine: Semaphore = new Semaphore(1);
+  /** Whether the `Entities` is closing, and so only waits for running steps and starts no new ones. */
+  isDraining = false;
+  /** Whether the `Entities` was closed without a grace period for running steps. */
+  isClosedAtOnce = false;
+  readonly eventLoop: EventLoop;
+
+  constructor(eventLoop: EventLoop) {
+    this.eventLoop = eventLoop;
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * The dependencies shared by the steps of one workflow kind.
+ *
+ * @module
+ */
+
+import type { Deadlines } from "../../base/waiting/deadlines.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import type { DurableEvent } from "../../durable/common/events.ts";
+import type { Shard } from "../../durable/host/shard.ts";
+import type { ResultPacer } from "./result_pacer.ts";
+import type { RunningAttempts } from "./running_attempts.ts";
+import type { StepDefaults } from "../api/step_defaults.ts";
+import type { WorkflowProcess } from "./process.ts";
+import type { StepPermits } from "./step_permits.ts";
+import type { StickyJobs } from "./sticky_jobs.ts";
+import type { TransactionsHost } from "./transactions.ts";
+
+/** The options and limiters shared by the steps of one workflow kind in this process. */
+export interface StepKindState {
+  /** The name of the kind. */
+  readonly name: string;
+  readonly steps: StepDefaults;
+  readonly maxSteps: number;
+  /** Whether retries count towards the queue's rate limit. */
+  readonly countsRetries: boolean;
+  /** Whether the kind has a queue with neither `concurrency` nor `limit`. */
+  readonly hasUnboundedQueue: boolean;
+  /** Limits concurrent steps. */
+  readonly permits: StepPermits;
+  readonly results: ResultPacer;
+  readonly backlog: { readonly fillsHeap: boolean; readonly isHeavy: boolean };
+  readonly process: WorkflowProcess;
+}
+
+/** The per-shard dependencies of one workflow kind's steps. */
+export interface StepsHost extends TransactionsHost {
+  readonly hostedWorkflow: StepKindState;
+  readonly shard: Shard;
+  readonly attempts: RunningAttempts;
+  readonly stickyJobs: StickyJobs;
+  /** The timers that limit how long an error may stay unhandled. */
+  readonly deadlines: Deadlines;
+  readonly emit: (event: DurableEvent) => void;
+  /** Sends a request to the journal of a workflow that runs here. It fails once this shard has lost the workflow. */
+  sendToJournal(key: string, request: AnyMessage): Promise<unknown>;
+  /** Returns undefined while this shard is sure to be running a workflow, or else a promise for when to check again. */
+  unconfirmed(key: string): Promise<void> | undefined;
+}

@@ -1,0 +1,114 @@
+// What a step sends through `at`, and the rejections that it throws.
+
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { ask, MethodActor, Rejection, type UnobservedFailure } from "../../../../mod.ts";
+import { entity, type StepContext, type StepOptions } from "../../../../src/durable/mod.ts";
+import { test } from "../../../support/pure.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+import { at, type Code, Counters, live, newWorld } from "../jobs.ts";
+
+const add = ({ at }: StepContext) => at(Counters, "a").send({ type: "add", n: 1 });
+const read = ({ at }: StepContext) => at(Counters, "a").send({ type: "read" });
+const note = ({ at }: StepContext) => at(Counters, "a").doSend({ type: "read" });
+const save = ({ save }: StepContext) => save(1);
+const fail = () => Promise.reject(new Error("down"));
+const refuse = () => Promise.reject(new Rejection("no"));
+type Action = (ctx: StepContext) => unknown;
+
+/** Runs two workflows whose step does these actions in each of its attempts. Both must end. */
+async function reportsOf(attempts: Action[][], options: StepOptions<unknown> = {}): Promise<string[]> {
+  const failures: UnobservedFailure[] = [];
+  const code: Code = (_, { step }) =>
+    step("move", async (ctx) => {
+      for (const action of attempts[ctx.attempt - 1]!) await action(ctx);
+    }, options).catch(String);
+  await live(code, async (_, clock, entities) => {
+    for (const key of "ab") {
+      await at(entities, key).start(1);
+      await clock.advance(60_000);
+      assertEquals((await at(entities, key).status()).kind, "done");
+    }
+  }, { failures });
+  return failures.map(({ error }) => `${error}`);
+}
+
+test("a step whose successful retry omits an actor change of an earlier attempt is reported once per kind", async () => {
+  for (const second of [[note], []]) {
+    const reports = await reportsOf([[add, fail], second]);
+    assertEquals(reports.length, 1);
+    assertStringIncludes(reports[0]!, '"move" has succeeded without sending "add" to /counter/a');
+  }
+  assertEquals(await reportsOf([[add, fail], [fail], [add]]), []);
+  assertEquals(await reportsOf([[read, fail], []]), []);
+  assertEquals(await reportsOf([[add, save, fail], []]), []);
+  assertEquals(await reportsOf([[add, fail], [add, save]]), []);
+});
+
+test("a step that changes an actor and is then refused is reported once for its kind, unless it is undone", async () => {
+  const undo = () => {};
+  for (const attempts of [[[add, refuse]], [[add, fail], [refuse]]]) {
+    const reports = await reportsOf(attempts, { undo });
+    assertEquals(reports.length, 1);
+    for (const part of ['"add" to /counter/a', "one step for each effect"]) assertStringIncludes(reports[0]!, part);
+  }
+  assertEquals(await reportsOf([[read, refuse]], { undo }), []);
+  assertEquals(await reportsOf([[save, add, refuse]], { undo }), []);
+});
+
+test("a step calls an in-memory actor, which handles the call again at a retry", async () => {
+  class Limiter extends MethodActor {
+    #taken = 0;
+    take(): number {
+      return ++this.#taken;
+    }
+  }
+  const Limiters = entity<Limiter>("limiter");
+  const failures: UnobservedFailure[] = [];
+  await live((_, { step }) =>
+    step("take", async ({ at, attempt }) => {
+      const taken = await ask(at(Limiters, "a")).take();
+      return attempt === 1 ? fail() : taken;
+    }), async (job, clock, entities) => {
+    entities.hostInMemory(Limiters, () => new Limiter());
+    await job.start(1);
+    await clock.advance(60_000);
+    assertEquals([await job.result({ timeout: 0 }), failures], [2, []]);
+  }, { failures });
+});
+
+test("a stored rejection matches its class after the program is loaded anew in the same process", async () => {
+  const load = (): Code => {
+    class Declined extends Rejection {}
+    class Expired extends Rejection {}
+    return async (_, { step, receive }) => {
+      const why = await step("pay", () => Promise.reject(new Declined("no")))
+        .catch((error) => [error instanceof Expired, error instanceof Declined]);
+      await receive("note");
+      return why;
+    };
+  };
+  const world = newWorld();
+  await live(load(), (job, clock) => job.start(1).then(() => clock.settle()), world);
+  await live(load(), async (job, clock) => {
+    await job.send({ type: "note", text: "go" });
+    await clock.settle();
+    assertEquals(await job.result({ timeout: 0 }), [false, true]);
+  }, world);
+});
+
+test("a retried step warns once if its identical messages cannot be told apart for deduplication", async () => {
+  const addTwo: Action = ({ at }) => at(Counters, "a").send({ type: "add", n: 2 });
+  const cases: [Action[][], number][] = [
+    [[[add, add, fail], [add, add, add]], 1],
+    [[[add, add]], 0],
+    [[[fail], [add, add]], 0],
+    [[[add, fail], [add, addTwo, addTwo]], 0],
+    [[[read, add, fail], [read, add, read]], 0],
+    [[[add, save, add, fail], [add, add]], 0],
+  ];
+  for (const [attempts, warnings] of cases) {
+    using log = recordLog();
+    assertEquals(await reportsOf(attempts), []);
+    assertEquals(log.records.filter(({ message }) => message.includes('identical "add"')).length, warnings);
+  }
+});
