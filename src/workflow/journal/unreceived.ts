@@ -13,7 +13,8 @@ import { sliceContainingWaits } from "../history/open.ts";
 import type { JournalTurn } from "./turn.ts";
 
 /** Reports the unreceived messages of a workflow that has ended, or has expired without starting. */
-export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inbox): void {
+export function reportUnreceived(turn: JournalTurn, inbox: Inbox): void {
+  const { ctx, host, history } = turn;
   const isStarted = phaseOf(history) !== "unstarted";
   const isFollowedByRun = hasNextRun(history);
   const discarded = inbox.map(envelopeOf).filter(({ outlasts }) => !outlasts || !isFollowedByRun);
@@ -26,7 +27,7 @@ export function reportUnreceived({ ctx, host, history }: JournalTurn, inbox: Inb
   );
   for (const { message } of lost) {
     const failure = { source, messageType: message.type, tries: 1, isRetried: false, error } as const;
-    host.emit(deliveryFailed(entityIdOf(host.name, ctx.key), failure));
+    turn.emitWhenStored(deliveryFailed(entityIdOf(host.name, ctx.key), failure));
   }
 }
 

@@ -36,6 +36,7 @@ export const workflows: Checker<Setup, Step> = {
   seeds: {
     gate: [5001, 5008, 5021, 5028, 5030, 5032, 5036, 5045, 5062, 5094, 5098, 5106, 5107, 5156],
     faultless: [81, 82, 83, 99],
+    found: { 2087: "An unreceived message was reported as lost before a commit that then failed." },
     slow: 200,
   },
   draw,

@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../mod.ts";
 import { test } from "../../../support/pure.ts";
-import { at, type Code, type Job, live } from "../jobs.ts";
+import { at, type Code, type Job, live, newWorld } from "../jobs.ts";
 
 const NOTE = { type: "note", text: "hello" } as const;
 const textsOf = (failures: readonly UnobservedFailure[]) => failures.map(({ error }) => (error as Error).message);
@@ -44,6 +44,24 @@ test("a message is reported as lost if terminate() arrives before the workflow r
     await clock.settle();
     assertEquals([(await job.status()).isTerminated, textsOf(failures)], [true, [LOST]]);
   }, { failures });
+});
+
+test("a message is not reported as lost if the end of its workflow fails to commit", async () => {
+  const failures: UnobservedFailure[] = [];
+  const world = { ...newWorld(), failures };
+  await live(async (_, { receive }) => {
+    await receive("add");
+    return await receive("note");
+  }, async (job, clock) => {
+    await job.start(1);
+    await job.send(NOTE);
+    await clock.settle();
+    world.store.failCommits(1);
+    await Promise.all([assertRejects(() => job.terminate()), clock.advance(1_000)]);
+    await job.send({ type: "add", n: 1 });
+    await clock.advance(10_000);
+    assertEquals([await job.result(), textsOf(failures).includes(LOST)], [NOTE, false]);
+  }, world);
 });
 
 test("again() keeps the inbox, and reports nothing", async () => {
