@@ -3,6 +3,7 @@
  * @module
  */
 
+import { textOf } from "../../base/data/error_text.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { advisoryWarnings, type DurableEvent } from "../../durable/common/events.ts";
 import { entityIdOf, keyOf, kindOf } from "../../store/turn.ts";
@@ -18,34 +19,38 @@ import type { WorkflowClient } from "./client.ts";
 const LOOKUP_TIMEOUT_MS = 5_000;
 
 /**
- * Returns the risks of a fork of the workflow `source` that apply. A child that cannot be reached gets no warning.
+ * Returns the risks of a fork of the workflow `source` that apply.
  *
- * @throws {Rejection} If the fork is certain to go wrong, or would run a child twice.
+ * @throws {Rejection} If the fork is certain to go wrong, or would run a child twice. It also throws if that depends on
+ * a child which cannot be reached. Any other unreachable child gets no warning.
  */
 export async function checkRisks(client: WorkflowClient, source: string, calls: ForkCalls): Promise<ForkRisk[]> {
   const { risks = [], family } = calls;
   const isInFamily = ({ kind, key }: DurableAddress) => kind === kindOf(source) && family.includes(key);
   const confirmed = await Promise.all(risks.map(async (risk) => {
-    if (risk.type !== "claimed-undo" || !risk.isCertain) {
-      return await riskApplies(client, risk, isInFamily).catch(ignore("The fork does not depend on this child"));
+    const applies = riskApplies(client, risk, isInFamily);
+    if (!("isCertain" in risk && risk.isCertain)) {
+      return await applies.catch(ignore("The fork does not depend on this child"));
     }
-    if (!await riskApplies(client, risk, isInFamily)) return false;
+    const child = entityIdOf(risk.child.kind, risk.child.key);
+    const refuseUnread = (error: unknown) =>
+      refuseFork(
+        `its child /${child} cannot be read, so the fork might run it twice. Make sure that a process hosts ` +
+          `"${risk.child.kind}", and try again (${textOf(error)})`,
+      );
+    if (!await applies.catch(refuseUnread)) return false;
+    if (risk.type === "second-child") {
+      refuseFork(
+        `the fork would run /${child} a second time, as "${risk.newKey}", because that child was started in a step, ` +
+          "by another program or before again(). To run it again, delete() it first",
+      );
+    }
     return refuseFork(
-      `the fork would call /${entityIdOf(risk.child.kind, risk.child.key)} again, with an undo, but an earlier call ` +
+      `the fork would call /${child} again, with an undo, but an earlier call ` +
         "has claimed that undo. To run that child again, delete() it first; to keep its result, fork from a later step",
     );
   }));
-  const applying = risks.filter((_, at) => confirmed[at]);
-  for (const risk of applying) {
-    if (risk.type !== "second-child" || !risk.isCertain) continue;
-    refuseFork(
-      `the fork would run /${
-        entityIdOf(risk.child.kind, risk.child.key)
-      } a second time, as "${risk.newKey}", because ` +
-        "that child was started in a step, by another program or before again(). To run it again, delete() it first",
-    );
-  }
-  return applying;
+  return risks.filter((_, at) => confirmed[at]);
 }
 
 /** Emits one `"warning"` for each type of risk of the fork from `source` to `target`. */

@@ -441,14 +441,22 @@ test("fork() does not take a workflow that sends to its own key for its own chil
   assertEquals(outcome, { end: "b", sent: [], warnings: [] });
 });
 
-test("fork() does not wait for a child whose kind is not hosted", async () => {
-  await live(async (_, { key, step, call }) => {
-    await step("invoice", nothing);
-    await call(Parcels, key, "pen");
-  }, async (job, clock) => {
-    await job.start(1);
-    await clock.advance(MINUTE);
-    await job.terminate();
-    assertEquals(await job.fork("b", { from: "invoice" }), true);
-  });
+test("fork() refuses if it cannot read a child that it might run twice, and not if it would only tell it", async () => {
+  const outcomes: string[] = [];
+  for (const isCalled of [true, false]) {
+    await live(async (_, { key, step, call, tell }) => {
+      await step("invoice", nothing);
+      await (isCalled ? call(Parcels, key, "pen") : tell(Parcels, key, note("hurry")).then(() => step("wait", hang)));
+    }, async (job, clock, entities) => {
+      await job.start(1);
+      await clock.advance(MINUTE);
+      await job.terminate();
+      const outcome = job.fork("b", { from: "invoice" }).catch((error) => error);
+      await clock.advance(MINUTE);
+      outcomes.push(`${await outcome}; ${(await at(entities, "b").status()).kind}`);
+      if (!isCalled) await at(entities, "b").terminate();
+    });
+  }
+  assertMatch(outcomes[0]!, /^Rejection: .*\/parcel\/a cannot be read.*hosts "parcel".*; none$/);
+  assertEquals(outcomes[1], "true; running");
 });
