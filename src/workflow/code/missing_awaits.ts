@@ -2,7 +2,7 @@
  * Finds the work that a return or `again()` loses, because the code has not awaited it. Such a loss holds the workflow.
  *
  * - The hold comes before the return's cancellations are stored, so that corrected code still fits the history.
- * - A cancelled sleep loses no work if a copy in which that sleep ends asks for none, and has none left running.
+ * - A cancelled sleep loses no work if a copy in which that sleep ends asks for none, and waits for no other work.
  * - Callers get no result while a step that was left running may still cause a hold.
  *
  * Only the runtime knows whether a promise has a handler, and it says so only once the promise is rejected. Where that
@@ -126,14 +126,19 @@ export class MissingAwaits {
       .flatMap((error) => this.#sleepByError.get(error) ?? [])
       .filter((name) => !this.#idleSleeps.has(name));
     const copy = sleeps.length > 0 ? await this.#host.copy(sleeps) : undefined;
-    if (copy === undefined || copy.#workCount > this.#workCount || copy.#hasRunningWork) return;
+    if (copy === undefined || copy.#workCount > this.#workCount || copy.#awaitsWork) return;
     if (await copy.#findLossSoFar(this.#idleSleeps) !== undefined) return;
     for (const name of sleeps) this.#idleSleeps.add(name);
   }
 
-  /** Whether any work has yet to end. A copy runs none, so it cannot show what would follow that work. */
-  get #hasRunningWork(): boolean {
-    return this.#host.pending.size + this.#host.lateGroups().length > 0;
+  /**
+   * Whether any code of a copy still waits for work. The copy runs none, so it cannot show what that code does next,
+   * which may depend on the sleep through a mere variable: a shield may poll until the sleep has set a flag.
+   */
+  get #awaitsWork(): boolean {
+    const { pending } = this.#host;
+    const isAwaited = ({ promise }: PendingCommand) => promise?.isUsed ?? true;
+    return this.#host.lateGroups().length > 0 || [...pending.steps(), ...pending.waits.values()].some(isAwaited);
   }
 
   /** How many steps the code has asked for. */

@@ -34,8 +34,8 @@ export type Wait = Exclude<Command, { id: string }>;
 
 /** A command whose promise the workflow code holds, and which has not settled. */
 export interface PendingCommand {
-  /** The command's promise. Only `sleep` and `receive` retain it. */
-  readonly promise?: CommandPromise<unknown>;
+  /** The command's promise. To save memory, a step retains it only in a copy that rehearses the end of sleeps. */
+  readonly promise?: CommandPromise<unknown> | undefined;
   readonly resolve: (value: unknown) => void;
   /** Rejects the command's promise. Call it as a method, because `PendingStep` needs `this`. */
   reject(reason: unknown): void;
@@ -57,9 +57,11 @@ function releasedResolve(): void {}
 class PendingStep extends Step implements PendingCommand {
   resolve: PendingCommand["resolve"];
   readonly branch: Branch | undefined;
+  declare readonly promise?: CommandPromise<unknown>;
 
-  constructor(step: Step, { resolve, branch }: PendingCommand) {
+  constructor(step: Step, { promise, resolve, branch }: PendingCommand) {
     super(step);
+    if (promise !== undefined) this.promise = promise;
     this.resolve = resolve;
     this.branch = branch;
   }

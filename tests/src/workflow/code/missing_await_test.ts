@@ -145,9 +145,27 @@ const LOSSES: Record<string, [Story, RegExp]> = {
     Promise.all([child().catch(nothing), sleep(20 * MINUTE)]).then(() => does("ship"));
     await sleep(MINUTE);
   }, /"sleep"/],
-  "nothing follows a sleep, but a step is running": [({ does, sleep }) => {
-    sleep(5 * MINUTE).then(nothing);
-    does("mail");
+  "a shield polls until a sleep has set a flag": [({ does, shield, sleep }) => {
+    let isLate = false;
+    sleep(5 * MINUTE).then(() => isLate = true);
+    shield(async () => {
+      while (!isLate) await does("poll");
+    });
+  }, /"sleep"/],
+  "a step follows a sleep and then the loser of a race": [async ({ does, sleep }) => {
+    const charge = does("charge");
+    sleep(MINUTE).then(async () => await charge).then(() => does("ship"));
+    await Promise.race([charge, sleep(1)]);
+  }, /"sleep"/],
+  "a step follows only if a running step beats a sleep": [({ does, sleep }) => {
+    Promise.race([does("charge").then(() => true), sleep(5 * MINUTE)]).then((isPaid) => isPaid && does("ship"));
+  }, /"sleep"/],
+  "a step follows a sleep and a tell": [({ does, sleep, tell }) => {
+    const told = tell(Counters, "a", { type: "add", n: 1 });
+    sleep(MINUTE).then(() => void told.then(() => does("ship")));
+  }, /"sleep"/],
+  "a step follows a sleep and a map()": [({ does, map, sleep }) => {
+    Promise.all([map(["pen"], does).catch(nothing), sleep(MINUTE)]).then(() => does("ship"));
   }, /"sleep"/],
   "again() follows a sleep": [({ again, sleep }) => void sleep(MINUTE).then(() => again("second round")), /"sleep"/],
   "again() follows a step": [({ again, does }) => void does("poll").then(() => again("second round")), /"again\(\)"/],
@@ -167,7 +185,7 @@ const LOSSES: Record<string, [Story, RegExp]> = {
     sleep(20 * MINUTE).then(nothing);
     child();
     await sleep(MINUTE);
-  }, /without awaiting "sleep"/],
+  }, /without awaiting "call job\/child"/],
   "a child has not begun": [({ child }) => void child(), /without awaiting "call job\/child"/],
   "a running child is cleaned up after": [async ({ child, does, shield, sleep }) => {
     child().finally(() => shield(() => does("unlock")));
@@ -238,6 +256,15 @@ const VALID: Record<string, [Story, number]> = {
     ctx.child().catch(nothing);
     ctx.shield(() => twoSteps(ctx));
     await Promise.race([twoSteps(ctx), ctx.sleep(1)]);
+  }, 0],
+  "nothing follows a sleep, or a running step": [({ does, sleep }) => {
+    sleep(5 * MINUTE).then(nothing);
+    does("mail");
+  }, 1],
+  "nothing follows a sleep, or the last requests": [async ({ sleep, start, tell }) => {
+    sleep(5 * MINUTE).then(nothing);
+    await start(Jobs, "child", "child");
+    tell(Counters, "a", { type: "add", n: 1 });
   }, 0],
   "nothing follows a sleep at again()": [({ again, sleep }) => {
     sleep(MINUTE).then(nothing);
