@@ -9,19 +9,17 @@ import { shardOf } from "../store/shard_of.ts";
 import { keyOf, kindOf } from "../store/turn.ts";
 import type { RunningKeys } from "./in_memory/running_keys.ts";
 import type { Balancer } from "./ownership/balancer.ts";
-import type { BalancerOptions } from "./ownership/balancer_options.ts";
-import type { ShardedProjection } from "./projections/sharded_projection.ts";
+import type { Sharding } from "./ownership/ownership.ts";
 import { type OwnsRequest, readOwnsRequest } from "./protocol/owns_requests.ts";
 import type { PeerResponse } from "./protocol/peer_response.ts";
-import type { LoanMessage, PeerRequest } from "./protocol/peers.ts";
+import type { PeerRequest } from "./protocol/peers.ts";
 import { logLostTell } from "./routing/lost_tells.ts";
 import { messageTaskOf } from "./routing/shard_task.ts";
 import type { ShardedKind } from "./routing/sharded_kind.ts";
 
-export interface IncomingRequestsOptions extends Pick<BalancerOptions, "peers" | "stored" | "shards" | "kinds"> {
+export interface IncomingRequestsOptions extends Sharding {
   readonly balancer: Balancer;
   readonly running: RunningKeys;
-  readonly projections: ReadonlySet<ShardedProjection>;
   readonly reports: Reports;
 }
 
@@ -64,7 +62,7 @@ export class IncomingRequests {
   }
 
   #handleOwnsRequest(request: OwnsRequest, call: IncomingCall): PeerResponse | Promise<PeerResponse> {
-    const { kinds, balancer, stored, running, projections } = this.#options;
+    const { kinds, balancer, running } = this.#options;
     if ("kind" in request && !kinds.has(request.kind)) return { kind: "moved" };
     call.accepted();
     switch (request.type) {
@@ -72,21 +70,13 @@ export class IncomingRequests {
         const response = kinds.get(request.kind)!.receiver.owns(request.index);
         return balancer.exclusive.get(request.kind)?.explainDelay(request.index, response) ?? response;
       }
-      case "projection":
-        return { kind: "reply", value: projections.values().some(({ name }) => name === request.projection) };
       case "forwarding":
         kinds.get(request.kind)!.forwardingAnnounced(request.index, request.backlog);
         return { kind: "reply" };
-      case "grace":
-        return { kind: "reply", value: stored?.grace.spare(request.node) };
-      case "loan":
-        return this.#receiveLoan(request.loan);
       case "running":
         return running.responder.respond(request.query).then((value) => ({ kind: "reply", value }));
+      default:
+        return balancer.ownership.receive?.(request) ?? { kind: "reply" };
     }
-  }
-
-  async #receiveLoan(loan: LoanMessage): Promise<PeerResponse> {
-    return { kind: "reply", value: await this.#options.balancer.loans.get(loan.kind)?.receive(loan) ?? 0 };
   }
 }

@@ -4,15 +4,14 @@
  */
 
 import type { RouterContext } from "../../durable/host/entity_router.ts";
-import type { StoreAccess } from "../leases/stored.ts";
+import type { Ownership } from "../ownership/ownership.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import type { Peers } from "../protocol/peers.ts";
 
 export interface ExclusiveOptions {
   readonly context: RouterContext;
   readonly peers: Peers;
-  /** Undefined without a store. */
-  readonly stored: StoreAccess | undefined;
+  readonly ownership: Ownership;
   /** The number of shards per kind. */
   readonly shards: number;
   /** All kinds that are known here, by name. */

@@ -24,14 +24,14 @@ import type { OwnedShards, PeriodRef, PeriodRequest } from "../protocol/period_r
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import { OwnershipPeriod } from "./ownership_period.ts";
 import { PeriodPeers, SILENT_MEMBER_MS } from "./period_peers.ts";
-import { lastUsedEpoch, SuspendedShards } from "./suspended_shards.ts";
+import type { Suspensions } from "../ownership/ownership.ts";
 
 /** How many unused claims a node remembers per shard. A few suffice, since each such claim has lasted for seconds. */
 const UNUSED_CLAIMS_MAX = 8;
 
 /** Opens this node's shards of one in-memory kind, and responds to other nodes' requests about them. */
 export class ExclusiveShards {
-  readonly suspended: SuspendedShards;
+  readonly suspended: Suspensions | undefined;
   readonly #options: ExclusiveOptions;
   readonly #hostedKind: InMemoryKind;
   readonly #placedKind: PlacedKind;
@@ -54,7 +54,7 @@ export class ExclusiveShards {
     this.#placedKind = options.kinds.get(hosting.name)!;
     this.#giveUpShard = giveUp;
     this.#members = new PeriodPeers(options, hosting.name, (request) => this.#respond(request));
-    this.suspended = new SuspendedShards(options, hosting.name, this.#members);
+    this.suspended = options.ownership.newSuspensions?.(hosting.name, this.#members);
   }
 
   /** Opens a shard once no other node holds it, unless it is assigned to another node by then. */
@@ -210,9 +210,8 @@ export class ExclusiveShards {
   }
 
   #ownedShards(): OwnedShards {
-    const { peers, stored } = this.#options;
-    const placement = stored === undefined ? this.#placedKind.assignedNodes : [];
-    const heldIndexes = new Set(placement.keys().filter((index) => placement[index] === peers.self));
+    const { peers, ownership } = this.#options;
+    const heldIndexes = new Set(ownership.reserved(this.#placedKind));
     const closed: PeriodRef[] = [];
     for (const period of this.#periods.values()) {
       if (period.closed === undefined) heldIndexes.add(period.ref.index);
@@ -230,9 +229,8 @@ export class ExclusiveShards {
     if (hasSuccessor) return false;
     if (this.#placedKind.own.get(index) !== undefined) return this.#reopenIfUnused(index);
     // Claim the shard now, because the sender may be in a `close()` that is past its deadline, and cannot wait for this
-    // node's next heartbeat. Do not claim during a store outage: a claim whose reply is lost would still raise the
-    // epoch, and so make the states outdated.
-    if (this.#options.stored?.heartbeat.isFailing === false) {
+    // node's next heartbeat.
+    if (this.#options.ownership.claimsOnOffer) {
       this.#placedKind.own.take(index).catch(ignore("The next question retries"));
     }
     return true;
@@ -256,6 +254,14 @@ export class ExclusiveShards {
   }
 
   #isMisplaced(index: number): boolean {
-    return this.#options.stored === undefined && this.#placedKind.assignedNodes[index] !== this.#options.peers.self;
+    return !this.#options.ownership.mayOpen(this.#placedKind, index);
   }
+}
+
+/** Returns the last epoch before `epoch` in which a shard may have run. Each claim raises the epoch by one. */
+export function lastUsedEpoch(index: number, epoch: number, ownedShards: readonly OwnedShards[]): number {
+  const unused = ownedShards.flatMap(({ unused }) => unused.filter((claim) => claim.index === index));
+  let last = epoch - 1;
+  while (unused.some((claim) => claim.epoch === last)) last--;
+  return last;
 }

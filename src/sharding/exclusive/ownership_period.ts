@@ -22,7 +22,7 @@ import type { ExclusiveOptions } from "./exclusive_options.ts";
 import type { PeriodRef, Successor } from "../protocol/period_requests.ts";
 import { ClosedPeriod } from "./closed_period.ts";
 import type { PeriodPeers } from "./period_peers.ts";
-import type { SuspendedShards } from "./suspended_shards.ts";
+import type { Suspensions } from "../ownership/ownership.ts";
 import type { ShardLease } from "../in_memory/in_memory_shard.ts";
 
 /**
@@ -34,7 +34,7 @@ const DECLINED_OFFERS_MAX = 6;
 export interface OwnershipPeriodOptions extends ExclusiveOptions {
   readonly hosting: InMemoryKind;
   readonly members: PeriodPeers;
-  readonly suspended: SuspendedShards;
+  readonly suspended: Suspensions | undefined;
   readonly index: number;
   /** With a store, the epoch of the period's claim. */
   readonly epoch: number | undefined;
@@ -96,18 +96,18 @@ export class OwnershipPeriod {
     );
   }
 
-  /** See `suspended_shards.ts`. */
-  suspend(lease: ShardLease): Promise<void> {
-    return this.#options.suspended.add(this, lease);
+  /** See {@linkcode Suspensions.add}. */
+  suspend(lease: ShardLease): Promise<void> | undefined {
+    return this.#options.suspended?.add(this, lease);
   }
 
   /** Drains the actors, and resolves when the period has no actors or states left. */
   async end(): Promise<void> {
-    const { context, stored, epoch, onEnded } = this.#options;
+    const { context, ownership, epoch, onEnded } = this.#options;
     const closed = new ClosedPeriod({ context, locks: this.actors.locks, states: this.#states, epoch });
     this.#closedPeriod = closed;
     // Skip the grace period if the lease is expiring, because other nodes may then start the next actors.
-    const skipsGrace = stored?.heartbeat.isLeaseExpiring;
+    const skipsGrace = ownership.isExpiring;
     const graceMs = skipsGrace ? 0 : Math.min(this.actors.drainGraceMs, context.deadline.leftMs ?? Infinity);
     const stopped = this.actors.close(context, graceMs);
     this.actors.resume();
@@ -130,14 +130,14 @@ export class OwnershipPeriod {
    * since waiting for a whole shard stalls actors that ask each other.
    */
   async releasable(): Promise<void> {
-    const { peers, stored, hosting, members } = this.#options;
-    if (stored === undefined || this.actors.locks.ids().length === 0) return;
+    const { peers, ownership, epoch, hosting, members } = this.#options;
+    if (epoch === undefined || this.actors.locks.ids().length === 0) return;
     const { drained } = this.#closedPeriod!;
     const poll = await Promise.race([drained, members.pollOwnership()]);
     const others = [...peers.hosts(hosting.name).keys()].filter((node) => node !== peers.self);
     const mayReleaseEarly = poll?.kind === "complete" && others.length > 0 &&
       others.every((node) => poll.hosts.has(node)) &&
-      stored.heartbeat.liveNodes.isSubsetOf(new Set([peers.self, ...members.liveMembers]));
+      ownership.claimants.isSubsetOf(new Set([peers.self, ...members.liveMembers]));
     if (!mayReleaseEarly) await drained;
   }
 
@@ -206,7 +206,7 @@ export class OwnershipPeriod {
 
   /** Waits until the successor has all states, or no node wants them. */
   async #handOverStates(closed: ClosedPeriod, states: CarriedStates): Promise<void> {
-    const { context, kinds, hosting, members, index, stored } = this.#options;
+    const { context, kinds, hosting, members, index, epoch } = this.#options;
     const nextOwner = () => closed.successor?.node ?? kinds.get(hosting.name)!.assignedNodes[index];
     const logTimer = logWhileStuck(context, hosting.name, () => {
       const node = nextOwner();
@@ -234,7 +234,9 @@ export class OwnershipPeriod {
     else if (closed.successor !== undefined) {
       states.close(`the node ${closed.successor.node} has not confirmed its receipt`);
     } else if (decliningOwner !== undefined) {
-      const causes = stored ? "a long pause or a partition" : "a long pause, a partition or a restart of the only seed";
+      const causes = epoch !== undefined
+        ? "a long pause or a partition"
+        : "a long pause, a partition or a restart of the only seed";
       states.close(`its shard has run without it on the node ${decliningOwner}, as after ${causes}`);
     } else states.close("no node with the option handover has taken it, or its shard has run without it");
   }

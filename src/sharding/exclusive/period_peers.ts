@@ -61,11 +61,11 @@ export class PeriodPeers {
   /** Registers `respond` as the handler of the requests about `kind` that this node receives. */
   constructor(options: ExclusiveOptions, kind: string, respond: (request: PeriodRequest) => unknown) {
     this.#options = options;
-    this.#topic = `${options.stored === undefined ? "memory" : "store"}/${kind}`;
+    this.#topic = `${options.ownership.name}/${kind}`;
     this.#respond = respond;
     this.#kind = kind;
     const drainedAt = options.context.clock.now() + DRAIN_MAX_MS;
-    this.#olderNodes = { ids: new Set(options.stored?.heartbeat.liveNodes), drainedAt };
+    this.#olderNodes = { ids: new Set(options.ownership.claimants), drainedAt };
     options.peers.terms?.topics.set(this.#topic, respond);
   }
 
@@ -184,9 +184,9 @@ export class PeriodPeers {
    * shard whose claim it has released. A newer node knows of this one, and keeps its claims until it has drained.
    */
   #foreignNode(): string | undefined {
-    const { context: { clock }, peers, stored } = this.#options;
+    const { context: { clock }, peers, ownership } = this.#options;
     if (clock.now() >= this.#olderNodes.drainedAt) return undefined;
-    return stored?.heartbeat.liveNodes.values().find((id) => !peers.isMember(id) && this.#olderNodes.ids.has(id));
+    return ownership.claimants.values().find((id) => !peers.isMember(id) && this.#olderNodes.ids.has(id));
   }
 
   /** Asks `nodes` which shards they own, and returns the replies once no missing one is worth waiting for. */

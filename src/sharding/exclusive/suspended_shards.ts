@@ -14,8 +14,9 @@
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { ShardLease } from "../in_memory/in_memory_shard.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";
-import type { OwnedShards } from "../protocol/period_requests.ts";
-import type { ExclusiveOptions } from "./exclusive_options.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
+import type { Suspensions } from "../ownership/ownership.ts";
+import { lastUsedEpoch } from "./exclusive_shards.ts";
 import type { OwnershipPeriod } from "./ownership_period.ts";
 import type { PeriodPeers } from "./period_peers.ts";
 
@@ -28,8 +29,8 @@ interface SuspendedShard {
 }
 
 /** The suspended shards of one in-memory kind. */
-export class SuspendedShards {
-  readonly #options: ExclusiveOptions;
+export class SuspendedShards implements Suspensions {
+  readonly #options: LeasedSharding;
   readonly #kind: string;
   readonly #members: PeriodPeers;
   readonly #shards: Set<SuspendedShard> = new Set();
@@ -38,13 +39,12 @@ export class SuspendedShards {
   #memberCheck: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(options: ExclusiveOptions, kind: string, members: PeriodPeers) {
+  constructor(options: LeasedSharding, kind: string, members: PeriodPeers) {
     this.#options = options;
     this.#kind = kind;
     this.#members = members;
   }
 
-  /** Suspends a shard, and resolves when it may resume or has to close. */
   add(period: OwnershipPeriod, lease: ShardLease): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     period.actors.suspend();
@@ -55,7 +55,7 @@ export class SuspendedShards {
 
   /** Ends the suspensions that can be decided. Call it after each heartbeat. */
   review(): void {
-    const { heartbeat, grace } = this.#options.stored!;
+    const { heartbeat, grace } = this.#options;
     for (const shard of this.#shards) if (shard.lease.holds()) this.#resume(shard, shard.lease.holds);
     if (this.#shards.size === 0) return;
     if (!heartbeat.isFailing) {
@@ -70,18 +70,18 @@ export class SuspendedShards {
   close(): void {
     this.#isClosed = true;
     for (const shard of this.#shards) {
-      const isExposed = this.#options.stored!.grace.isExposed;
+      const isExposed = this.#options.grace.isExposed;
       if (isExposed) this.#discard(shard, "its node has closed without a lease in the store");
       else this.#release(shard);
     }
   }
 
   async #checkStore(): Promise<void> {
-    const { peers, stored } = this.#options;
+    const { peers, store, heartbeat } = this.#options;
     const shards = [...this.#shards];
     // No node can claim a shard while the lease holds, so the rows stay true for as long.
-    const holds = stored!.heartbeat.watchFreshLease();
-    const rows = new Map<number, OwnedShard>((await stored!.store.owned([this.#kind])).map((row) => [row.index, row]));
+    const holds = heartbeat.watchFreshLease();
+    const rows = new Map<number, OwnedShard>((await store.owned([this.#kind])).map((row) => [row.index, row]));
     if (!holds()) return;
     for (const shard of shards) {
       const row = rows.get(shard.period.ref.index);
@@ -130,12 +130,4 @@ export class SuspendedShards {
     shard.lease.holds = () => false;
     shard.settle();
   }
-}
-
-/** Returns the last epoch before `epoch` in which a shard may have run. Each claim raises the epoch by one. */
-export function lastUsedEpoch(index: number, epoch: number, ownedShards: readonly OwnedShards[]): number {
-  const unused = ownedShards.flatMap(({ unused }) => unused.filter((claim) => claim.index === index));
-  let last = epoch - 1;
-  while (unused.some((claim) => claim.epoch === last)) last--;
-  return last;
 }

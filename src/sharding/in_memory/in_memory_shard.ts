@@ -25,7 +25,7 @@ export interface ShardLease {
 /** What a shard needs of its ownership period; see `exclusive/ownership_period.ts`. */
 export interface ShardPeriod {
   readonly actors: ExclusiveActors;
-  suspend(lease: ShardLease): Promise<void>;
+  suspend(lease: ShardLease): Promise<void> | undefined;
   end(): Promise<void>;
   releasable(): Promise<void>;
 }

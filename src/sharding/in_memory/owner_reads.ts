@@ -4,22 +4,10 @@
  */
 
 import type { SharedStore } from "../../store/shared_store.ts";
-
-/** The shards that have ever been claimed, each with its present owner. */
-export type ClaimedShards = ReadonlyMap<number, string | undefined>;
-
-/** One read of the store. The reads of a kind are numbered in the order in which they begin. */
-export interface OwnerRead {
-  readonly number: number;
-  readonly claimed: Promise<ClaimedShards>;
-}
+import type { ClaimedShards, OwnerRead, OwnerReader } from "./running_search.ts";
 
 /** Reads the owners of one kind's shards, one read at a time. */
-export class OwnerReads {
-  /**
-   * How many reads have started. A read whose number is higher than this count starts later, so its result is not
-   * stale.
-   */
+export class OwnerReads implements OwnerReader {
   startedCount = 0;
   readonly #store: SharedStore;
   readonly #kind: string;
@@ -31,10 +19,6 @@ export class OwnerReads {
     this.#kind = kind;
   }
 
-  /**
-   * Returns a read whose number is higher than `number`, and schedules one if necessary. An earlier read could miss a
-   * claim that the caller already knows of.
-   */
   after(number: number): OwnerRead {
     if (this.#latestRead === undefined || this.#latestRead.number <= number) {
       const claimed = Promise.allSettled([this.#latestRead?.claimed]).then(() => this.#read());

@@ -9,16 +9,15 @@ import type { RunningKey, RunningKeySource } from "../../durable/host/entity_rou
 import { entitiesClosedError } from "../../durable/host/running_errors.ts";
 import { compareText } from "../../store/key_range.ts";
 import { shardOf } from "../../store/shard_of.ts";
-import type { SharedStore } from "../../store/shared_store.ts";
 import { type KeyRange, newClaimId } from "../../store/store.ts";
 import type { RunningKeysRequest } from "../protocol/peers.ts";
-import { OwnerReads } from "./owner_reads.ts";
+import type { Ownership } from "../ownership/ownership.ts";
 import { RunningKeysResponder, type RunningKeysResponderOptions } from "./running_responder.ts";
 import { type NodeResponse, RunningSearch } from "./running_search.ts";
 
 /** What a `ShardedRouter` provides to its {@linkcode RunningKeys}. */
-export interface RunningKeysOptions extends Omit<RunningKeysResponderOptions, "hasStore"> {
-  readonly store: SharedStore | undefined;
+export interface RunningKeysOptions extends RunningKeysResponderOptions {
+  readonly ownership: Ownership;
   readonly askTimeoutMs: number;
 }
 
@@ -26,14 +25,13 @@ export interface RunningKeysOptions extends Omit<RunningKeysResponderOptions, "h
 export class RunningKeys implements RunningKeySource {
   readonly responder: RunningKeysResponder;
   readonly #options: RunningKeysOptions;
-  readonly #ownerReads: Map<string, OwnerReads> = new Map();
   /** The searches in progress, each with its kind. */
   readonly #searches: Map<RunningSearch, string> = new Map();
   #isClosed = false;
 
   constructor(options: RunningKeysOptions) {
     this.#options = options;
-    this.responder = new RunningKeysResponder({ ...options, hasStore: options.store !== undefined });
+    this.responder = new RunningKeysResponder(options);
   }
 
   /** Lists the keys of a range in order. Each page starts after the last key, so no move can repeat one. */
@@ -73,11 +71,11 @@ export class RunningKeys implements RunningKeySource {
   }
 
   async #search(request: RunningKeysRequest, options: SendOptions): Promise<NodeResponse[]> {
-    const { clock, peers, askTimeoutMs } = this.#options;
+    const { clock, peers, ownership, askTimeoutMs } = this.#options;
     const { kind } = request;
     if (this.#isClosed) throw entitiesClosedError(kind);
     const placed = this.#options.kind(kind);
-    const context = { clock, peers, responder: this.responder, placed, ownerReads: this.#ownerReaderFor(kind) };
+    const context = { clock, peers, responder: this.responder, placed, ownerReads: ownership.ownerReaderOf?.(kind) };
     const search = new RunningSearch(context, request);
     this.#searches.set(search, kind);
     try {
@@ -85,11 +83,5 @@ export class RunningKeys implements RunningKeySource {
     } finally {
       this.#searches.delete(search);
     }
-  }
-
-  #ownerReaderFor(kind: string): OwnerReads | undefined {
-    const { store } = this.#options;
-    if (store !== undefined && !this.#ownerReads.has(kind)) this.#ownerReads.set(kind, new OwnerReads(store, kind));
-    return this.#ownerReads.get(kind);
   }
 }

@@ -9,7 +9,6 @@
 
 import type { Clock, ClockTimer } from "../../base/clock.ts";
 import { scheduleInBackground } from "../../base/waiting/background_timer.ts";
-import type { Hosting } from "../../durable/host/features.ts";
 import { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
 import { loadedKeys } from "../../durable/host/loaded_keys.ts";
 import { compareText } from "../../store/key_range.ts";
@@ -38,10 +37,9 @@ const CURSORS_MAX = 32;
 export interface RunningKeysResponderOptions {
   readonly clock: Clock;
   readonly peers: Peers;
-  readonly hasStore: boolean;
   /** The number of shards per kind. */
   readonly shards: number;
-  readonly hosted: ReadonlyMap<string, Hosting | InMemoryKind>;
+  readonly hosted: ReadonlyMap<string, { readonly name: string }>;
   kind(name: string): PlacedKind;
   /** Says what the claim of an in-memory kind's shard is waiting for. */
   claimBlockingReason(kind: string, index: number): string | undefined;

@@ -20,7 +20,6 @@ import { durableKindError } from "../../durable/host/running_errors.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import { runningRequest } from "../protocol/owns_requests.ts";
 import type { Peers, RunningKeysRequest, RunningKeysResponse } from "../protocol/peers.ts";
-import type { ClaimedShards, OwnerReads } from "./owner_reads.ts";
 import type { RunningKeysResponder } from "./running_responder.ts";
 
 /** The backoff before the shards that no response has covered are requested again. */
@@ -35,14 +34,37 @@ const BLAME_ATTEMPT_AFTER_MS = 500;
 /** The key in `#blockingReasons` for a reason that concerns no particular node. */
 const NO_NODE = "";
 
+/** The shards that have ever been claimed, each with its present owner. */
+export type ClaimedShards = ReadonlyMap<number, string | undefined>;
+
+/** One read of the store. The reads of a kind are numbered in the order in which they begin. */
+export interface OwnerRead {
+  readonly number: number;
+  readonly claimed: Promise<ClaimedShards>;
+}
+
+/** Reads the claims of one kind's shards. */
+export interface OwnerReader {
+  /**
+   * How many reads have started. A read whose number is higher than this count starts later, so its result is not
+   * stale.
+   */
+  readonly startedCount: number;
+  /**
+   * Returns a read whose number is higher than `number`, and schedules one if necessary. An earlier read could miss a
+   * claim that the caller already knows of.
+   */
+  after(number: number): OwnerRead;
+}
+
 /** The services that a {@linkcode RunningSearch} uses. */
 export interface SearchContext {
   readonly clock: Clock;
   readonly peers: Peers;
   readonly responder: RunningKeysResponder;
   readonly placed: PlacedKind;
-  /** Undefined without a store. */
-  readonly ownerReads: OwnerReads | undefined;
+  /** Undefined if the placement names the owners. */
+  readonly ownerReads: OwnerReader | undefined;
 }
 
 /** A response, and the node that sent it. The node is undefined without a cluster. */
@@ -152,7 +174,7 @@ export class RunningSearch {
   }
 
   /** Learns the owners of the missing shards. A shard that has never been claimed has no keys. */
-  async #readOwners(reads: OwnerReads): Promise<void> {
+  async #readOwners(reads: OwnerReader): Promise<void> {
     const read = reads.after(this.#lastStaleReadNumber);
     this.#lastStaleReadNumber = read.number;
     this.#blockingReasons.set(NO_NODE, "the store does not answer");

@@ -1,14 +1,22 @@
 /**
- * What a node has only if its cluster has a store.
+ * What the parts of ownership by leases share.
  * @module
  */
 
+import type { RouterContext } from "../../durable/host/entity_router.ts";
+import type { Hosting } from "../../durable/host/features.ts";
+import type { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
+import type { Balancer } from "../ownership/balancer.ts";
+import type { RoutedSharding } from "../sharded_router.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { OutageGrace } from "./outage_grace.ts";
 
-/** The shared store, with the heartbeat and the outage grace period that protect this node's shard ownership. */
-export interface StoreAccess {
+/** A node's sharding, with the store, and the heartbeat and the outage grace period that protect its claims. */
+export interface LeasedSharding extends RoutedSharding {
+  readonly context: RouterContext;
+  readonly hosted: ReadonlyMap<string, Hosting | InMemoryKind>;
+  readonly balancer: Balancer;
   readonly store: SharedStore;
   readonly heartbeat: Heartbeat;
   readonly grace: OutageGrace;

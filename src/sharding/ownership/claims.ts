@@ -9,10 +9,8 @@ import { StoreError } from "../../durable/common/errors.ts";
 import { BLOCKED } from "../../durable/common/limits.ts";
 import { EarlierTells } from "../../durable/host/earlier_tells.ts";
 import { type Hosting, isHostedWorkflow } from "../../durable/host/features.ts";
-import type { RouterContext } from "../../durable/host/entity_router.ts";
 import { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
 import type { HistoryStore } from "../../durable/host/projection.ts";
-import type { OperationRoutes } from "../../durable/host/routes.ts";
 import { Shard } from "../../durable/host/shard.ts";
 import { UndeletedTells } from "../../durable/host/tell_deleter.ts";
 import { TimerPermits } from "../../durable/host/timer_permits.ts";
@@ -20,14 +18,12 @@ import { shardOf } from "../../store/shard_of.ts";
 import type { SharedShard } from "../../store/shared_store.ts";
 import type { Claim } from "../../store/store.ts";
 import { keyOf, kindOf } from "../../store/turn.ts";
-import type { ExclusiveShards } from "../exclusive/exclusive_shards.ts";
-import type { StoreAccess } from "../leases/stored.ts";
-import type { ShardLease } from "../in_memory/in_memory_shard.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
+import { forwardingOf } from "./forwarding.ts";
 import { LazyShard } from "./lazy_shard.ts";
 import { LeasedWriter } from "../leases/leased_writer.ts";
 import { CLAIM_RETRY_MS } from "../limits.ts";
 import type { LocalShard, OwnedElsewhere, TakeOptions } from "../placement/own_shards.ts";
-import type { Peers } from "../protocol/peers.ts";
 import type { ShardedKind } from "../routing/sharded_kind.ts";
 import type { ShardedProjection } from "../projections/sharded_projection.ts";
 import { UnhandledTells } from "./unhandled_tells.ts";
@@ -49,24 +45,12 @@ interface LostShard extends ClaimedShard {
   readonly lastClaim: Claim;
 }
 
-export interface ClaimsOptions {
-  readonly context: RouterContext;
-  readonly peers: Peers;
-  readonly stored: StoreAccess | undefined;
-  /** The number of shards per kind. */
-  readonly shards: number;
-  /** Routes messages to any actor, on any node. */
-  readonly routes: OperationRoutes;
+export interface ClaimsOptions extends LeasedSharding {
   /** Whether any node hosts a kind. */
   readonly isHosted: (kind: string) => boolean;
-  /** Whether this node is closing its entities or leaving the cluster. */
-  readonly isNodeLeaving: () => boolean;
-  readonly exclusiveOf: (kind: string) => ExclusiveShards | undefined;
   readonly projections: Iterable<ShardedProjection>;
   /** Called when this node can no longer write a shard that it had under `claim`. */
   readonly lost: (claim: Claim, error: ShardLostError) => void;
-  /** Called when a process without a cluster finds that a later one has taken the store. */
-  readonly replaced: (error: StoreError) => void;
 }
 
 /** Returns the code version that this node advertises for a kind. Versions start at 1. */
@@ -74,9 +58,6 @@ export function versionOf(hosting: Hosting | InMemoryKind): number {
   if (hosting instanceof InMemoryKind) return 1;
   return isHostedWorkflow(hosting) ? hosting.versionRank : hosting.version + 1;
 }
-
-/** Without a store there are no claims, and the computed placement alone determines a shard's owner. */
-const STORELESS_LEASE: ShardLease = { holds: () => true, release: () => Promise.resolve() };
 
 /** Claims shards in the store, and opens them. */
 export class Claims {
@@ -114,14 +95,12 @@ export class Claims {
 
   /** Claims a shard, unless another node owns it. */
   async take(
-    kind: ShardedKind,
-    hosting: Hosting | InMemoryKind,
-    { index, over, isBackground }: TakeOptions & { readonly index: number },
+    name: string,
+    index: number,
+    { over, isBackground }: TakeOptions = {},
   ): Promise<LocalShard | OwnedElsewhere> {
-    const { context: { emit, eventLoop }, peers, stored, replaced } = this.#options;
-    const { name } = hosting;
-    if (stored === undefined) return this.#openInMemory(hosting as InMemoryKind, index, STORELESS_LEASE);
-    const { store, heartbeat, grace } = stored;
+    const { context: { emit, eventLoop }, peers, kinds, hosted, balancer, store, heartbeat, grace } = this.#options;
+    const [kind, hosting] = [kinds.get(name)!, hosted.get(name)!];
     if (heartbeat.isLeaseExpired) await heartbeat.checkLease();
     const blockedMs = peers.isAlone ? 0 : eventLoop.blockedMs(name);
     const mayHaveOwnerInGrace = blockedMs > 0 || grace.spared.size > 0;
@@ -140,13 +119,13 @@ export class Claims {
     kind.setVersions([{ index, version: claimResult.version }]);
     const { claim, owner } = claimResult;
     if (peers.isAlone && owner !== undefined && !peers.hasEnded(owner)) {
-      replaced(new StoreError("locked", `Another process has taken over ${store.name}: ${owner}`));
+      this.#options.fail(new StoreError("locked", `Another process has taken over ${store.name}: ${owner}`));
     }
     if (claim === undefined) return { owner };
     emit({ kind: "shard-taken", entity: name, shard: index });
     if (hosting instanceof InMemoryKind) {
       const release = () => heartbeat.release(shard, claim);
-      return this.#openInMemory(hosting, index, { holds, release, epoch: claim.epoch });
+      return balancer.openInMemory(name, index, { holds, release, epoch: claim.epoch });
     }
     const followsRestart = heartbeat.followsRestart(claim);
     const claimed = { index, shard, claim, followsRestart, hasLeaseHeld: heartbeat.watchLease() };
@@ -190,27 +169,17 @@ export class Claims {
    * rerun the step and block the claiming node too.
    */
   async #findOwnerInGracePeriod(name: string, index: number, blockedMs: number): Promise<string | undefined> {
-    const { peers, stored } = this.#options;
-    const owner = (await stored!.store.owned([name])).find((row) => row.index === index)?.owner;
+    const { peers, store, heartbeat, grace } = this.#options;
+    const owner = (await store.owned([name])).find((row) => row.index === index)?.owner;
     if (owner === undefined || owner === peers.self || peers.hasEnded(owner)) return undefined;
-    if (stored!.grace.spared.has(owner)) return owner;
-    return stored!.heartbeat.silentMs(owner) < Math.min(2 * blockedMs, BLOCKED.graceMaxMs) ? owner : undefined;
-  }
-
-  #openInMemory(
-    kind: InMemoryKind,
-    index: number,
-    claim: ShardLease,
-  ): LocalShard | Promise<LocalShard | OwnedElsewhere> {
-    const { peers, exclusiveOf } = this.#options;
-    return exclusiveOf(kind.name)!.take(index, { ...claim, hasHost: () => peers.hosts(kind.name).size > 0 });
+    if (grace.spared.has(owner)) return owner;
+    return heartbeat.silentMs(owner) < Math.min(2 * blockedMs, BLOCKED.graceMaxMs) ? owner : undefined;
   }
 
   /** Opens a claimed shard. `lazy` is its wrapper, if the shard opens on demand. */
   #openDurable(kind: ShardedKind, hosting: Hosting, claimed: ClaimedShard, lazy?: LazyShard): Shard {
     const { index, shard, claim, followsRestart, hasLeaseHeld } = claimed;
-    const { context, stored, shards, routes, projections } = this.#options;
-    const { store, heartbeat, grace } = stored!;
+    const { context, peers, shards, routes, projections, store, heartbeat, grace } = this.#options;
     const owns = (key: string): boolean => shardOf(key, shards) === index;
     const dueTimers = this.#timerPermitsByKind.get(hosting.name) ?? new TimerPermits(context.clock);
     this.#timerPermitsByKind.set(hosting.name, dueTimers);
@@ -234,16 +203,14 @@ export class Claims {
         owns,
         routes,
         isHosted: this.#options.isHosted,
-        isNodeLeaving: this.#options.isNodeLeaving,
+        isNodeLeaving: this.#options.isLeaving,
         dueTimers,
         earlierTells: this.earlierTells,
         history: projectionHistoryOf(shard, index, shards, () => opened.gate.claim),
         writer,
         unconfirmed: () => writer.unconfirmed(),
         afterOutage: (listener) => heartbeat.afterOutage(listener),
-        forward: (entityId, received, signal) => kind.forward(entityId, received, signal),
-        forwarded: (entityId) => kind.forwarded(entityId),
-        announce: (node, backlog) => kind.announceForwarding(index, node, backlog),
+        ...forwardingOf(kind, { name: hosting.name, index, peers }),
         tellLookup: new UnhandledTells(store, (entityId) => kindOf(entityId) === hosting.name && owns(keyOf(entityId))),
         undeletedTells: this.#undeletedTells,
         release: (last) => heartbeat.release(shard, last),
@@ -282,13 +249,13 @@ export class Claims {
     { index, shard, claim, local, lastClaim }: LostShard,
     error: ShardLostError,
   ): void {
-    const { context: { emit }, stored, lost } = this.#options;
+    const { context: { emit }, heartbeat, lost } = this.#options;
     emit({ kind: "shard-lost", entity: hosting.name, shard: index, error });
     // Release the claim, because the store may still list this node as the owner, and the actors cannot stop until a
     // new owner has their messages. A borrowed workflow shard is the exception, as when it is lost in a database
     // restart: its jobs have started here, so this node keeps the claim and takes the shard again.
     const keepsClaim = isHostedWorkflow(hosting) && kind.borrowed.has(index);
-    if (!keepsClaim) stored!.heartbeat.release(shard, lastClaim);
+    if (!keepsClaim) heartbeat.release(shard, lastClaim);
     kind.own.lost(index, local);
     lost(claim, error);
   }

@@ -71,6 +71,18 @@ export class LazyShard implements LocalShard {
     return this.#runningShard;
   }
 
+  get isDormant(): boolean {
+    return this.#runningShard === undefined;
+  }
+
+  get asyncTurns(): LocalShard["asyncTurns"] {
+    return this.#runningShard?.asyncTurns;
+  }
+
+  get gate(): LocalShard["gate"] {
+    return this.#runningShard?.gate;
+  }
+
   get claim(): Claim {
     return this.#runningShard?.gate.claim ?? this.#claim;
   }

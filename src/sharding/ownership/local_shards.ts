@@ -19,11 +19,6 @@ export function workflowsOf(shard: LocalShard | undefined, kind: string): ShardW
   return runningShard(shard)?.workflows.get(kind);
 }
 
-/** Whether a shard is claimed, but has not been opened. */
-export function isDormant(shard: LocalShard | undefined): boolean {
-  return shard instanceof LazyShard && shard.awake === undefined;
-}
-
 /** Returns the object that holds a durable shard's claim, and that closes the shard if the claim is lost. */
 export function claimHolder(shard: LocalShard | undefined): Pick<CommitGate, "claim" | "lose"> | undefined {
   return shard instanceof Shard ? shard.gate : shard instanceof LazyShard ? shard : undefined;

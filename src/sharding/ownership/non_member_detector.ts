@@ -4,23 +4,23 @@
  */
 
 import { LEASE_MS } from "../../durable/common/limits.ts";
-import type { BalancerOptions } from "./balancer_options.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
 
 /** Reports nodes that hold a lease in the store but are not cluster members, since their actors are unreachable. */
 export class NonMemberDetector {
-  readonly #options: BalancerOptions;
+  readonly #options: LeasedSharding;
   /** The non-members that use the store, and by when each should have joined. */
   #joinDeadlines: ReadonlyMap<string, number> = new Map();
   #hasReported = false;
 
-  constructor(options: BalancerOptions) {
+  constructor(options: LeasedSharding) {
     this.#options = options;
   }
 
   /** Compares the cluster's members with the lease holders that the last heartbeat listed. */
   check(): void {
-    const { context: { clock, emit }, peers, stored } = this.#options;
-    const nodes = [...stored!.heartbeat.liveNodes].filter((node) => !peers.isMember(node));
+    const { context: { clock, emit }, peers, heartbeat } = this.#options;
+    const nodes = [...heartbeat.liveNodes].filter((node) => !peers.isMember(node));
     const now = clock.now();
     // A new node may appear in the store before it appears in the membership.
     const joinDeadlineOf = (node: string) =>

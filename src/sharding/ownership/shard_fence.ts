@@ -6,16 +6,16 @@
 import { ShardLostError, STORE_RESTARTED } from "../../durable/actor/gate.ts";
 import type { Claim } from "../../store/store.ts";
 import { HANDLER_ABORT_DELAY_MS } from "../limits.ts";
-import type { BalancerOptions } from "./balancer_options.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
 import { claimHolder, runningShard } from "./local_shards.ts";
 
 /** Stops this node's shards when its lease expires, or when the store may have lost commits in a failover. */
 export class ShardFence {
-  readonly #options: BalancerOptions;
+  readonly #options: LeasedSharding;
   /** When this node was first found to have neither a lease nor an outage grace period. */
   #unprotectedSince: number | undefined;
 
-  constructor(options: BalancerOptions) {
+  constructor(options: LeasedSharding) {
     this.#options = options;
   }
 
@@ -46,8 +46,8 @@ export class ShardFence {
    * loss only at its commit, and could overlap with the next owner's.
    */
   abortHandlers(): void {
-    const { context: { clock }, kinds, stored } = this.#options;
-    if (!stored!.grace.isExposed) return this.#unprotectedSince = undefined;
+    const { context: { clock }, kinds, grace } = this.#options;
+    if (!grace.isExposed) return this.#unprotectedSince = undefined;
     if (clock.now() - (this.#unprotectedSince ??= clock.now()) < HANDLER_ABORT_DELAY_MS) return;
     for (const { own } of kinds.values()) {
       for (const shard of own.open.map((index) => runningShard(own.get(index)))) {

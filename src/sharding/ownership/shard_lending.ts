@@ -6,22 +6,22 @@
 import type { HostedWorkflow, JobLoan, ShardLoad } from "../../durable/host/features.ts";
 import { shardOf } from "../../store/shard_of.ts";
 import { ShardLoans } from "../work_stealing/shard_loans.ts";
-import type { BalancerOptions } from "./balancer_options.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
 import { claimHolder, workflowsOf } from "./local_shards.ts";
-import type { ShardMoves } from "./shard_moves.ts";
+import type { PostponedMoves } from "./postponed_moves.ts";
 
 /** Creates the {@linkcode ShardLoans} that lends and borrows the shards of a workflow kind. */
 export function createShardLoans(
   { name, permits, invitations }: HostedWorkflow,
-  options: BalancerOptions,
-  moves: ShardMoves,
+  options: LeasedSharding,
+  postponed: PostponedMoves,
 ): ShardLoans {
-  const { context: { clock, counts }, peers, stored, kinds } = options;
+  const { context: { clock, counts }, peers, store, heartbeat, kinds, balancer } = options;
 
   /** The other hosts with the same code version; empty if this node is closing or cannot reach the store. */
   function partners(): readonly string[] {
-    if (stored!.heartbeat.isFailing) return [];
-    const hosts = moves.host.hostsOf(name);
+    if (heartbeat.isFailing) return [];
+    const hosts = balancer.hostsOf(name);
     return [...hosts.keys()].filter((node) => node !== peers.self && hosts.get(node) === hosts.get(peers.self));
   }
 
@@ -29,7 +29,7 @@ export function createShardLoans(
     const { own } = kinds.get(name)!;
     return new Map(own.open.flatMap((index) => {
       const workflows = workflowsOf(own.get(index), name);
-      return workflows === undefined || moves.postponedMoves.has(workflows) ? [] : [[index, workflows.load]];
+      return workflows === undefined || postponed.has(workflows) ? [] : [[index, workflows.load]];
     }));
   }
 
@@ -37,8 +37,8 @@ export function createShardLoans(
   async function lend(index: number, borrower: string): Promise<boolean> {
     const shard = kinds.get(name)!.own.get(index)!;
     const isWanted = () => shard.isOpen && partners().includes(borrower);
-    if (!await moves.postponedMoves.prepare(workflowsOf(shard, name)!, isWanted)) return false;
-    await moves.giveUp(name, index, borrower);
+    if (!await postponed.prepare(workflowsOf(shard, name)!, isWanted)) return false;
+    await balancer.moves.giveUp(name, index, borrower);
     counts.lentShards++;
     return true;
   }
@@ -69,6 +69,6 @@ export function createShardLoans(
     lend,
     invite,
     lendJob: (index, invitation) => workflowsOf(kinds.get(name)!.own.get(index), name)!.lendJob(invitation),
-    probeStore: () => stored!.store.owned([]),
+    probeStore: () => store.owned([]),
   });
 }

@@ -3,18 +3,16 @@
  * @module
  */
 
-import { ignore } from "../../base/waiting/ignore.ts";
-import { Semaphore } from "../../base/waiting/semaphore.ts";
 import { ShardLostError } from "../../durable/actor/gate.ts";
 import { isHostedWorkflow } from "../../durable/host/features.ts";
 import { INBOX_KIND } from "../../store/inbox.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";
-import { BACKGROUND_MOVES_MAX, HEARTBEATS_PER_RECONCILE } from "../limits.ts";
+import { HEARTBEATS_PER_RECONCILE } from "../limits.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 import { shardsToTake } from "../placement/placement.ts";
 import type { ShardedKind } from "../routing/sharded_kind.ts";
-import type { BalancerOptions } from "./balancer_options.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
 import { claimHolder } from "./local_shards.ts";
 
 /** The shards of a kind that this node had when it queried the store, and the ownership rows that came back. */
@@ -28,9 +26,7 @@ interface OwnershipSnapshot {
 
 /** Drops the shards that another node has taken over, and claims those without a live owner. */
 export class ShardReconciler {
-  readonly #options: BalancerOptions;
-  readonly #isLeaving: () => boolean;
-  readonly #claimPermits: Semaphore = new Semaphore(BACKGROUND_MOVES_MAX);
+  readonly #options: LeasedSharding;
   #heartbeatCount = 0;
   /** Whether owners may have changed since the shards were last compared with the store. */
   #needsReconcile = true;
@@ -40,9 +36,8 @@ export class ShardReconciler {
   /** The value of `DuplicateNodeWatch.ended` when the shards were last compared with the store. */
   #duplicatesEnded = 0;
 
-  constructor(options: BalancerOptions, isLeaving: () => boolean) {
+  constructor(options: LeasedSharding) {
     this.#options = options;
-    this.#isLeaving = isLeaving;
   }
 
   /** Makes the next round query the store, because shard owners may have changed. */
@@ -52,8 +47,7 @@ export class ShardReconciler {
 
   /** Compares the shards with the store, if that is due. It is called after each heartbeat. */
   round(): void {
-    const { peers, stored } = this.#options;
-    const { heartbeat } = stored!;
+    const { peers, heartbeat } = this.#options;
     // Without a cluster, polling the store is the only way to learn quickly that another process has taken over.
     const hasCompetitor = peers.isAlone && heartbeat.liveNodes.size > 1;
     const isDue = ++this.#heartbeatCount % HEARTBEATS_PER_RECONCILE === 0 || hasCompetitor ||
@@ -66,21 +60,13 @@ export class ShardReconciler {
     this.#reconcile().catch(() => this.#needsReconcile = true).finally(() => this.#isReconciling = false);
   }
 
-  /** Claims a shard in the background, so that its timers and workflows continue without an incoming message. */
-  claimInBackground(name: string, index: number, over?: number): void {
-    this.#claimPermits.run(async () => {
-      const shard = await this.#options.kinds.get(name)!.own.take(index, { over, isBackground: true });
-      if (shard.isOpen) await shard.checked;
-    }).catch(ignore("A later round retries"));
-  }
-
   /**
    * Drops the shards that were taken over, and claims those without a live owner. An incoming message would also
    * trigger a claim, but timers and workflows must continue without one.
    */
   async #reconcile(): Promise<void> {
-    const { context: { builtIns }, kinds, hosted, stored } = this.#options;
-    const { store, heartbeat: { liveNodes, duplicates: { ended } } } = stored!;
+    const { context: { builtIns }, kinds, hosted, balancer, store, heartbeat } = this.#options;
+    const { liveNodes, duplicates: { ended } } = heartbeat;
     // Take a snapshot first: the result may be stale for a shard that is claimed or released during the query.
     const snapshots = [...kinds].map(([name, kind]) => {
       return { name, kind, local: new Map(kind.own.indexes.map((index) => [index, kind.own.get(index)])) };
@@ -92,7 +78,7 @@ export class ShardReconciler {
     const hasInbox = store.inbox !== undefined && hosted.size > 0;
     const unhostedBuiltIns = builtIns.missing.filter((name) => name === INBOX_KIND ? hasInbox : hasWorkflows);
     const owned = Map.groupBy(await store.owned([...hosted.keys(), ...unhostedBuiltIns]), ({ kind }) => kind);
-    for (const name of unhostedBuiltIns) if (owned.has(name) && !this.#isLeaving()) builtIns.found(name);
+    for (const name of unhostedBuiltIns) if (owned.has(name) && !balancer.isLeaving) builtIns.found(name);
     const hasDuplicateEnded = ended > this.#duplicatesEnded;
     this.#duplicatesEnded = ended;
     for (const { name, kind, local } of snapshots) {
@@ -122,7 +108,7 @@ export class ShardReconciler {
     { name, kind: { own, assignedNodes }, local, rows }: OwnershipSnapshot,
     liveNodes: ReadonlySet<string>,
   ): void {
-    const { peers } = this.#options;
+    const { peers, balancer } = this.#options;
     // A process without a cluster claims every shard, even one that the store does not list, so that a process that it
     // replaces keeps none.
     const wanted = peers.isAlone
@@ -133,7 +119,7 @@ export class ShardReconciler {
     for (
       const { index, over } of shardsToTake({ self: peers.self, assignedNodes }, free, { liveNodes, hasEnded })
     ) {
-      this.claimInBackground(name, index, over);
+      balancer.claimInBackground(name, index, over);
     }
   }
 

@@ -44,6 +44,12 @@ export interface LocalShard {
   close(next?: string): Promise<void>;
   /** Whether `close` may have to wait for user code. */
   readonly isBusy: boolean;
+  /** The async handlers of a running durable shard, which must pause before it moves. */
+  readonly asyncTurns?: { pause(): Promise<unknown> | undefined; ended(): Promise<unknown> } | undefined;
+  /** The commits of a running durable shard. */
+  readonly gate?: { abandon(cause: Error): void } | undefined;
+  /** Whether the shard is claimed, but has not been opened. */
+  readonly isDormant?: boolean;
   /** Set if the shard started dormant. Resolves when the store has shown whether it has work, and never rejects. */
   readonly checked?: Promise<void> | undefined;
   /** Keeps a shard whose lease is in doubt. Resolves when it is open again, or has to close. */

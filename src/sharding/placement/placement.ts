@@ -5,7 +5,6 @@
  */
 
 import { hash } from "../../base/data/rendezvous.ts";
-import type { OwnedShard } from "../../store/shared_store.ts";
 import { CONCURRENT_MOVES_SHARE, STABLE_MEMBERSHIP_MS } from "../limits.ts";
 
 /** The factor by which a node may exceed an even share of shards, so that a membership change moves few of them. */
@@ -103,7 +102,7 @@ export interface OrphanedShard {
  */
 export function shardsToTake(
   { self, assignedNodes }: PlacementView,
-  owned: readonly OwnedShard[],
+  owned: readonly { readonly index: number; readonly epoch: number; readonly owner: string | undefined }[],
   { liveNodes, hasEnded }: {
     readonly liveNodes: ReadonlySet<string>;
     readonly hasEnded: (node: string) => boolean;

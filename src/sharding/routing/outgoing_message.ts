@@ -35,8 +35,8 @@ export interface OutgoingHost {
   readonly clock: Clock;
   readonly peers: Peers;
   readonly remoteAsks: RemoteAsks;
-  /** Returns the store's current failure, if any, to explain a timeout. */
-  storeProblem(): Error | undefined;
+  /** See `Ownership.trouble`. */
+  trouble(): Error | undefined;
   /** Why an actor cannot be reached now, if known. */
   blockingReason(entityId: string): unknown;
   /**
@@ -282,7 +282,7 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
    * the sender gets that earlier error, because "not-delivered" would be false.
    */
   #fail(error: unknown, blockingReason?: unknown): void {
-    if (this.#isOwnTimeout(error)) appendTimeoutCause(error, this.#host.storeProblem() ?? blockingReason);
+    if (this.#isOwnTimeout(error)) appendTimeoutCause(error, this.#host.trouble() ?? blockingReason);
     const isUndelivered = error instanceof MessageError && error.outcome === "not-delivered";
     this.#reject(isUndelivered && !this.#task.isTell ? this.#ownerLostError ?? error : error);
   }
@@ -311,7 +311,7 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
     if (this.#ownerLostError !== undefined) return this.#host.logLoss(this.#task, "abandoned", this.#ownerLostError);
     this.#reportLoss?.(reason);
     if (reason !== "timeout") return this.#host.logLoss(this.#task, reason, this.#signal?.reason);
-    this.#host.logLoss(this.#task, reason, this.#host.storeProblem() ?? this.#host.blockingReason(this.#task.entityId));
+    this.#host.logLoss(this.#task, reason, this.#host.trouble() ?? this.#host.blockingReason(this.#task.entityId));
   }
 
   #end(): void {

@@ -22,12 +22,6 @@ import type { ShardBuffer } from "./shard_buffer.ts";
 import { operationTaskOf, Undelivered } from "./shard_task.ts";
 import type { ShardedKindOptions } from "./sharded_kind.ts";
 
-/**
- * How long a redirect is followed in a cluster without a store. The node that has sent it may have had an outdated
- * placement.
- */
-const REDIRECT_LIFETIME_MS = 1_000;
-
 /** What a `ShardedKind` provides to its {@linkcode ShardLocator}. */
 interface LocatedKind {
   readonly own: OwnShards;
@@ -108,11 +102,11 @@ export class ShardLocator {
 
   /** Returns a shard's known or assigned owner. */
   nodeOf(index: number): string | undefined {
-    const { hasStore, clock } = this.#options;
+    const { ownership: { redirects }, clock } = this.#options;
     const assigned = this.#kind.assignedNodes()[index];
     const owner = this.#owners.get(index) ?? assigned;
-    if (hasStore || owner === assigned || !this.#kind.hosts().has(owner!)) return owner;
-    return clock.now() - this.#ownerLearnedAt.get(index)! < REDIRECT_LIFETIME_MS ? owner : assigned;
+    if (owner === assigned || !this.#kind.hosts().has(owner!)) return owner;
+    return clock.now() - this.#ownerLearnedAt.get(index)! < redirects.lifetimeMs ? owner : assigned;
   }
 
   /** Returns a shard's known or assigned owner, unless that is this node. */
@@ -129,8 +123,8 @@ export class ShardLocator {
   /** Asks a node to confirm that it owns a shard. */
   async confirm(node: string, { index, entityId, buffer }: WaitingShard): Promise<boolean> {
     if (!this.#unconfirmedReasons.has(index)) {
-      const claimWaitReason = this.#options.hasStore ? "the store or a shard's move" : "a shard's move";
-      const text = `The node ${node} does not answer. It may be out of reach, or waiting for ${claimWaitReason}`;
+      const { claimWaitsFor } = this.#options.ownership;
+      const text = `The node ${node} does not answer. It may be out of reach, or waiting for ${claimWaitsFor}`;
       this.#unconfirmedReasons.set(index, new Error(text));
     }
     const askOptions = { timeout: LEASE_MS, signal: this.#kind.closed };
@@ -156,9 +150,7 @@ export class ShardLocator {
 
   /** Records that the node `from` has redirected a request to `owner`, or has failed it without naming an owner. */
   redirected(index: number, owner: string | undefined, from: string): void {
-    // Without a store, accept a redirect only from the node that is now thought to own the shard. One from another node
-    // predates the last change of the hosts, and nothing would correct it.
-    if (this.#options.hasStore || from === this.nodeOf(index)) this.#recordOwner(index, owner);
+    if (this.#options.ownership.redirects.isFromAnyNode || from === this.nodeOf(index)) this.#recordOwner(index, owner);
   }
 
   /** Records that a shard is owned by `owner`, or is moving there. */
@@ -182,8 +174,7 @@ export class ShardLocator {
   /** Forgets what was true only for the previous set of hosts. */
   hostsChanged(): void {
     this.#recentPlacements.clear();
-    // Without a store, forget the learned owners. The new placement decides.
-    if (!this.#options.hasStore) this.#owners.clear();
+    if (!this.#options.ownership.redirects.outlivesHosts) this.#owners.clear();
   }
 
   /** Forgets the owners that are no longer hosts, and allows failed claims to be retried immediately. */
@@ -211,7 +202,7 @@ export class ShardLocator {
   }
 
   #recordOwner(index: number, owner: string | undefined): void {
-    if (!this.#options.hasStore) this.#ownerLearnedAt.set(index, this.#options.clock.now());
+    this.#ownerLearnedAt.set(index, this.#options.clock.now());
     // The reported owner may be this node itself, if the response to its claim came too late. `find` then claims the
     // shard again.
     if (owner !== undefined && this.#kind.hosts().has(owner)) return void this.#owners.set(index, owner);

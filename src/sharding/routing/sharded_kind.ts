@@ -23,20 +23,15 @@
  */
 
 import type { SendOptions, SendResult, TrySendResult } from "../../actor/addr.ts";
-import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
 import type { Reports } from "../../actor/runtime/reporting/reports.ts";
 import { Delay, waitAtMost } from "../../base/waiting/delay.ts";
-import { ignore } from "../../base/waiting/ignore.ts";
 import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { MailboxFullError, MessageRefusedError } from "../../actor/errors/message_errors.ts";
-import { isUnawaited } from "../../durable/actor/messages/delivery.ts";
-import { NotStoredError } from "../../durable/common/errors.ts";
 import type { DurableEvent } from "../../durable/common/events.ts";
 import { refuseAddresses } from "../../durable/host/message_addresses.ts";
 import type { Mailboxes, Operation } from "../../durable/host/routes.ts";
 import { shardOf } from "../../store/shard_of.ts";
-import type { OwnedShard } from "../../store/shared_store.ts";
 import { keyOf } from "../../store/turn.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { MoveWaits } from "./move_waits.ts";
@@ -59,7 +54,7 @@ import {
   OwnShards,
   type TakeOptions,
 } from "../placement/own_shards.ts";
-import { forwardingRequest } from "../protocol/owns_requests.ts";
+import type { Ownership } from "../ownership/ownership.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import { assignByVersion } from "../placement/placement.ts";
 import { ShardRequestReceiver } from "./receiver.ts";
@@ -67,14 +62,13 @@ import { type OutgoingHost, OutgoingMessage, type ShardLocation } from "./outgoi
 import { messageTaskOf, operationTaskOf, sendResultOfError, type ShardTask } from "./shard_task.ts";
 import type { ReceivedCalls } from "./received_calls.ts";
 
-export interface ShardedKindOptions extends Pick<OutgoingHost, "clock" | "peers" | "remoteAsks" | "storeProblem"> {
+export interface ShardedKindOptions extends Pick<OutgoingHost, "clock" | "peers" | "remoteAsks" | "trouble"> {
   readonly name: string;
   /** The number of shards of the kind. */
   readonly shards: number;
   /** The default timeout of an ask. */
   readonly askTimeoutMs: number;
-  /** Whether a store records the owner of each shard. Otherwise the placement alone decides. */
-  readonly hasStore: boolean;
+  readonly ownership: Pick<Ownership, "redirects" | "claimWaitsFor">;
   readonly moveWaits: MoveWaits;
   readonly takenCalls: ReceivedCalls;
   readonly emit: (event: DurableEvent) => void;
@@ -124,7 +118,7 @@ export class ShardedKind implements Mailboxes, PlacedKind {
     this.#options = options;
     this.#outgoingHost = {
       ...options,
-      blockingReason: (entityId) => this.#blockingReason(entityId),
+      blockingReason: (entityId) => this.blockingReason(entityId),
       expectsOwner: (entityId) => this.#locator.expectsOwner(this.#indexOf(entityId)),
       learnOwner: (entityId, owner, from) => this.#locator.redirected(this.#indexOf(entityId), owner, from),
       // Release a deadlocked sender only if another node can take the shard. Otherwise the tell is never delivered, and
@@ -200,7 +194,7 @@ export class ShardedKind implements Mailboxes, PlacedKind {
   }
 
   /** Notes the versions of shards, as the store or their last owner has reported them. */
-  setVersions(shards: readonly Pick<OwnedShard, "index" | "version">[]): void {
+  setVersions(shards: readonly { readonly index: number; readonly version: number }[]): void {
     let isMisplaced = false;
     for (const { index, version } of shards) {
       if (version === this.#shardVersions[index]) continue;
@@ -302,7 +296,7 @@ export class ShardedKind implements Mailboxes, PlacedKind {
   }
 
   obstacleTo(entityId: string): unknown {
-    return this.#options.storeProblem() ?? this.#blockingReason(entityId);
+    return this.#options.trouble() ?? this.blockingReason(entityId);
   }
 
   /** Runs a workflow operation on the shard's owner. */
@@ -310,36 +304,19 @@ export class ShardedKind implements Mailboxes, PlacedKind {
     return this.#enqueue(operationTaskOf(entityId, operation), options);
   }
 
-  /** Forwards a message that a local shard had accepted before it was lost or moved. */
-  async forward(entityId: string, received: AnyMessage, signal: AbortSignal): Promise<unknown> {
-    const isTell = isUnawaited(received);
-    let cause: unknown;
-    try {
-      const result = await this.#enqueueForwarded(messageTaskOf(entityId, received, isTell ? "tell" : "ask"), {
-        signal,
-      });
-      if (!isTell || result === "sent") return result;
-      cause = this.#blockingReason(entityId);
-    } catch (error) {
-      if (!(error instanceof AskTimeoutError && error.outcome === "not-delivered")) throw error;
-      cause = error.cause;
-    }
-    const text = `Cannot store "${received.type}" of /${entityId}: its shard was lost, and no node has taken it`;
-    throw new NotStoredError(text, { target: `/${entityId}`, messageType: received.type, cause });
+  /** Says why an actor cannot be reached now, if this node knows. */
+  blockingReason(entityId: string): unknown {
+    return this.#locator.blockingReason(this.#indexOf(entityId));
   }
 
-  /** Resolves when the next owner has received all messages forwarded to an actor, or cannot be reached. */
-  async forwarded(entityId: string): Promise<void> {
-    // Use `status` as a barrier: requests to one actor stay in order, and it is answered immediately.
-    await this.#enqueueForwarded(operationTaskOf(entityId, { name: "status" }), {}).catch(ignore("Any answer will do"));
-  }
-
-  /** Tells the next owner of a shard about the messages that this node forwards to it. */
-  async announceForwarding(index: number, node: string, backlog: "coming" | "sent"): Promise<void> {
-    const { name: kind, peers } = this.#options;
-    if (node === peers.self) return;
-    const options = { timeout: IN_FLIGHT_WAIT_MS, about: { target: node, messageType: "owns" } };
-    await peers.ask(node, forwardingRequest(kind, index, backlog), options).catch(ignore("The messages go anyway"));
+  /** Sends a task of a lost or released shard to the next owner, ahead of all others. */
+  enqueueForwarded(task: ShardTask, options: SendOptions): Promise<unknown> {
+    const buffer = this.#bufferOf(task.entityId, this.#forwardBuffers);
+    return this.#enqueue(
+      { ...task, waitsForOwner: true, request: { ...task.request, isForwarded: true } },
+      options,
+      buffer,
+    );
   }
 
   /** Handles the previous owner's notice that it is starting, or has finished, forwarding a shard's messages. */
@@ -383,7 +360,7 @@ export class ShardedKind implements Mailboxes, PlacedKind {
     // Another node asks for a shard that is neither open here nor assigned here. While membership is stable, the nodes
     // agree on the placement, so the shard must have been lent to this node.
     const isUnassigned = !this.own.has(index) && this.#assignedNodes[index] !== this.#options.peers.self;
-    if (isUnassigned && this.#options.hasStore && this.stableMs >= STABLE_MEMBERSHIP_MS) this.borrowed.add(index);
+    if (isUnassigned && this.stableMs >= STABLE_MEMBERSHIP_MS) this.borrowed.add(index);
     try {
       const shard = await this.own.take(index);
       // A failed claim that names no owner means that this node's code is too old for the shard.
@@ -392,15 +369,6 @@ export class ShardedKind implements Mailboxes, PlacedKind {
       // This node cannot reach the store, but another node may be able to.
       return { owner: undefined };
     }
-  }
-
-  #enqueueForwarded(task: ShardTask, options: SendOptions): Promise<unknown> {
-    const buffer = this.#bufferOf(task.entityId, this.#forwardBuffers);
-    return this.#enqueue(
-      { ...task, waitsForOwner: true, request: { ...task.request, isForwarded: true } },
-      options,
-      buffer,
-    );
   }
 
   /** Hands a task to a buffer, which sends it as soon as its shard is found. */
@@ -426,7 +394,7 @@ export class ShardedKind implements Mailboxes, PlacedKind {
     const sent: Promise<unknown> = posted
       .then((result) =>
         result === "sent" ||
-        this.#reportDropped(task, this.#blockingReason(task.entityId) ?? new Error(`The result was "${result}"`))
+        this.#reportDropped(task, this.blockingReason(task.entityId) ?? new Error(`The result was "${result}"`))
       )
       .catch((error) => this.#reportDropped(task, error))
       .finally(() => open.delete(sent));
@@ -445,10 +413,6 @@ export class ShardedKind implements Mailboxes, PlacedKind {
     if (elsewhere === undefined) this.#claimedSinceHostJoined.forEach((taken) => taken.add(index));
     else if (elsewhere.owner !== undefined) this.borrowed.delete(index);
     this.#wake(index);
-  }
-
-  #blockingReason(entityId: string): unknown {
-    return this.#locator.blockingReason(this.#indexOf(entityId));
   }
 
   #wake(index: number): void {

@@ -10,7 +10,6 @@ test("a host repeats no keys if other hosts have answered some pages for its sha
   const answers = new RunningKeysResponder({
     clock: new ManualClock(),
     peers: {} as never,
-    hasStore: false,
     shards: 256,
     hosted: new Map([["list", new InMemoryKind("list", () => ({}) as never, {})]]),
     kind: () => ({ own: { has: () => true, get: () => shard } }) as never,
@@ -33,7 +32,6 @@ function hostWith({ keys }: { keys?: string[] }): RunningKeysResponder {
   return new RunningKeysResponder({
     clock: new ManualClock(),
     peers: { self: "one" } as never,
-    hasStore: false,
     shards: 256,
     hosted: new Map([["list", new InMemoryKind("list", () => ({}) as never, {})]]),
     kind: () => ({ own, assignedNodes: ["one", "two"] }) as never,

@@ -1,6 +1,8 @@
 // How one node treats routes that contradict the placement. The other nodes are scripted. In virtual time.
 
 import { assertEquals } from "@std/assert";
+import { LEASE_REDIRECTS } from "../../../../src/sharding/leases/lease_ownership.ts";
+import { GOSSIP_REDIRECTS } from "../../../../src/sharding/ownership/gossip_ownership.ts";
 import { assignByVersion } from "../../../../src/sharding/placement/placement.ts";
 import type { PeerResponse } from "../../../../src/sharding/protocol/peer_response.ts";
 import { ShardedKind, type ShardedKindOptions } from "../../../../src/sharding/routing/sharded_kind.ts";
@@ -17,7 +19,8 @@ function openKind({ self, hasStore }: { readonly self: string; readonly hasStore
   const ask = (node: string): Promise<PeerResponse> =>
     node === ASSIGNED ? Promise.resolve({ kind: "moved", to: OTHER }) : new Promise(() => {});
   const kind = new ShardedKind({
-    ...{ name: "room", shards: 1, hasStore, clock, peers: { self, ask } },
+    ...{ name: "room", shards: 1, clock, peers: { self, ask } },
+    ownership: { redirects: hasStore ? LEASE_REDIRECTS : GOSSIP_REDIRECTS },
     hosted: () => {},
   } as unknown as ShardedKindOptions);
   kind.setHosts(HOSTS);

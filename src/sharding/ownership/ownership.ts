@@ -1,0 +1,115 @@
+/**
+ * The rule that gives each shard one owner. Routing, moves and the actors are the same under every rule.
+ *
+ * | implementation                         | a node owns a shard               | shards move                  |
+ * | -------------------------------------- | --------------------------------- | ---------------------------- |
+ * | `gossip_ownership.ts`                  | while the placement assigns it    | as soon as the hosts change  |
+ * | `lease_ownership.ts` of durable actors | while its claim in a store holds  | a few after each heartbeat   |
+ * @module
+ */
+
+import type { RouterContext } from "../../durable/host/entity_router.ts";
+import type { ShardLease } from "../in_memory/in_memory_shard.ts";
+import type { OwnershipPeriod } from "../exclusive/ownership_period.ts";
+import type { PeriodPeers } from "../exclusive/period_peers.ts";
+import type { OwnerReader } from "../in_memory/running_search.ts";
+import type { LocalShard, OwnedElsewhere, TakeOptions } from "../placement/own_shards.ts";
+import type { PlacedKind } from "../placement/placed_kind.ts";
+import type { OwnsRequest } from "../protocol/owns_requests.ts";
+import type { PeerResponse } from "../protocol/peer_response.ts";
+import type { Peers } from "../protocol/peers.ts";
+import type { ShardedKind } from "../routing/sharded_kind.ts";
+
+/** What the parts of sharding on one node share. */
+export interface Sharding {
+  readonly context: RouterContext;
+  readonly peers: Peers;
+  /** The number of shards per kind. */
+  readonly shards: number;
+  /** All kinds that are known here, by name. */
+  readonly kinds: ReadonlyMap<string, ShardedKind>;
+  /** The kinds that this node hosts, by name. */
+  readonly hosted: ReadonlyMap<string, { readonly name: string }>;
+}
+
+/** The owners of a kind's shards. */
+export interface ShardOwners {
+  readonly kind: string;
+  /** The owner of each shard, alive or not; undefined for a free shard. */
+  readonly owners: readonly (string | undefined)[];
+}
+
+/** How far a node believes another node that names the owner of a shard. */
+export interface RedirectRules {
+  /** How long a redirect that contradicts the placement is followed. */
+  readonly lifetimeMs: number;
+  /** Whether a redirect also counts if it comes from a node that is no longer thought to own the shard. */
+  readonly isFromAnyNode: boolean;
+  /** Whether a redirect stays true when the hosts change. */
+  readonly outlivesHosts: boolean;
+}
+
+/** The shards of an in-memory kind whose ownership is in doubt. */
+export interface Suspensions {
+  /** Suspends a shard, and resolves when it may resume or has to close. */
+  add(period: OwnershipPeriod, lease: ShardLease): Promise<void>;
+  /** Lets the shards close with this node. */
+  close(): void;
+}
+
+/** Decides which shards this node owns. An implementation leaves out the events that it has no use for. */
+export interface Ownership {
+  /** Names the rule on the wire. */
+  readonly name: "memory" | "store";
+  readonly redirects: RedirectRules;
+  /** What a claim may have to wait for, as a phrase for error messages. */
+  readonly claimWaitsFor: string;
+  /** The nodes that may hold claims, even if they are not members. */
+  readonly claimants: ReadonlySet<string>;
+  /** Whether claims and releases fail now. */
+  readonly isFailing: boolean;
+  /** Whether other nodes may soon take this node's shards without asking it. */
+  readonly isExpiring: boolean;
+  /** Whether a shard should be claimed as soon as its last owner offers its states. */
+  readonly claimsOnOffer: boolean;
+
+  /** Whether a node that offers a kind can own shards. */
+  admits(node: string): boolean;
+  /** Claims a shard of a hosted kind and opens it, unless another node owns it. */
+  claim(name: string, index: number, options?: TakeOptions): Promise<LocalShard | OwnedElsewhere>;
+  /** The shards that no other node may open, even if this one has not claimed them. */
+  reserved(kind: PlacedKind): Iterable<number>;
+  /** Whether this node may open a shard that it has claimed. */
+  mayOpen(kind: PlacedKind, index: number): boolean;
+  /** Claims and gives up the shards of some kinds, as far as their current placement requires that at once. */
+  follow(names: readonly string[]): void;
+  /** Called as a shard starts to drain. The result names the node that gets its messages once it has drained. */
+  handOver(name: string, index: number, borrower: string | undefined): () => string | undefined;
+  /** Called when a released shard has meanwhile been assigned to this node, and must be claimed again. */
+  reclaim(name: string): void;
+  /** Reads the owners of the shards of all kinds that are known here. */
+  readOwners(): Promise<readonly ShardOwners[]>;
+  /** Reads the claims of a kind, if they can differ from its placement. */
+  ownerReaderOf?(name: string): OwnerReader;
+  /** Creates the suspensions of a newly hosted kind, if a claim can be in doubt. */
+  newSuspensions?(name: string, members: PeriodPeers): Suspensions;
+  /** Says why claims fail now, to explain a timeout. */
+  trouble?(): Error | undefined;
+  /** Handles a request that only this rule's nodes send. */
+  receive?(request: OwnsRequest): PeerResponse | Promise<PeerResponse>;
+
+  /** Called when the number of nodes that host a kind rises from zero. */
+  hostFound?(name: string): void;
+  /** Called when the placement of a kind has been recomputed. */
+  placed?(name: string, hasChanged: boolean): void;
+  /** Called after a node has joined or left, or has started or stopped hosting the kind `onlyKind`. */
+  nodesChanged?(onlyKind: string | undefined): void;
+  /** Called after a long pause of this node, and again if it learns that it `wasDown` meanwhile. */
+  woke?(wasDown: boolean): void;
+  /** Called as this node starts to close. The shards start to move when the result has resolved. */
+  closing?(): Promise<unknown> | undefined;
+  /** Called when the shards have moved, or were abandoned. */
+  left?(): void;
+  /** Ends this node's part in the ownership, and closes the context's `eventLoop` once nothing needs its slices. */
+  end(): Promise<void>;
+}
