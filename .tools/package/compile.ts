@@ -12,7 +12,7 @@ import { runPinnedDeno } from "./pinned_deno.ts";
 export const ROOT: URL = new URL("../../", import.meta.url);
 
 /** Bundlers find this lazily loaded module by its path, to leave it out for a browser. So it remains a file. */
-const SERVER_ONLY = "src/durable/opening/server_only/cluster.js";
+const SERVER_ONLY = "src/entities/opening/server_only/cluster.js";
 
 /** `tar` gets only this name, because GNU tar takes the "C:" of a Windows path for a host. */
 const ARCHIVE = "packed.tgz";

@@ -9,8 +9,8 @@ import process from "node:process";
 import { Entities, workflow } from "@cinema/cinema/durable";
 import { observer } from "@cinema/cinema/observer";
 import { delay } from "@std/async";
-import { durableStoresOf } from "../../src/durable/spi.ts";
-import { shardOf } from "../../src/store/shard_of.ts";
+import { durableStoresOf } from "../../src/entities/spi.ts";
+import { shardOf } from "../../src/keyed/shard_of.ts";
 import { linesOf } from "../peers/lines.ts";
 
 const SHARDS = 64;

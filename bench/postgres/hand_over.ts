@@ -8,7 +8,7 @@ import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities } from "@cinema/cinema/durable";
 import { assignShards } from "../../src/sharding/placement/placement.ts";
-import { shardOf } from "../../src/store/shard_of.ts";
+import { shardOf } from "../../src/keyed/shard_of.ts";
 import { Program } from "../../tests/support/program.ts";
 import { inStore } from "../../tests/postgres/clients.ts";
 import { Counters } from "../../tests/postgres/counters.ts";

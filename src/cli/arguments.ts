@@ -4,7 +4,7 @@
  */
 
 import { parseArgs } from "node:util";
-import { checkKey, checkKindName } from "../../src/durable/common/kind.ts";
+import { checkKey, checkKindName } from "../keyed/kind.ts";
 import { textOf } from "../../src/base/data/error_text.ts";
 import { parseTime, TIME_FORMS } from "../observer/stored/times.ts";
 import { nearestName } from "../../src/base/options/nearest_name.ts";

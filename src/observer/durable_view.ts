@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { DurableEvent, DurableStores, DurableView, ProjectionView, WorkflowView } from "../../src/durable/spi.ts";
+import type { DurableEvent, DurableStores, DurableView, ProjectionView, WorkflowView } from "../entities/spi.ts";
 import { type Clock, copyOf, unixMs } from "../actor/spi.ts";
 import { KINDS_MAX, PROJECTIONS_MAX, STORE_TROUBLES_MAX, WORKFLOWS_MAX } from "./limits.ts";
 import { Paced } from "./paced.ts";

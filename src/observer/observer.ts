@@ -4,7 +4,7 @@
  */
 
 import type { ActorSystem } from "../../mod.ts";
-import { durableStoresOf, type Entities } from "../../src/durable/spi.ts";
+import { durableStoresOf, type Entities } from "../entities/spi.ts";
 import { backgroundClock, type Clock, ignore, Inspection, LagMeter, refuseUnknown, systemClock } from "../actor/spi.ts";
 import type { ClusterEvent, ClusterNode } from "../../cluster/mod.ts";
 import { Access, type ObserverRequestInfo } from "./access.ts";

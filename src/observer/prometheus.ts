@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { DurableStores } from "../../src/durable/spi.ts";
+import type { DurableStores } from "../entities/spi.ts";
 import { type Clock, type Inspection, type MailboxTotals, StoreFigures } from "../actor/spi.ts";
 import type { ClusterNode, NodeStatus } from "../../cluster/mod.ts";
 import { type StoreCount, sumOver } from "./durable_view.ts";

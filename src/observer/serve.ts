@@ -6,7 +6,7 @@
 // deno-lint-ignore-file no-process-global -- An import would load it for every user of the handler, too.
 
 import { ActorSystem } from "../../mod.ts";
-import { type Entities, internalsOf } from "../../src/durable/spi.ts";
+import { type Entities, internalsOf } from "../entities/spi.ts";
 import { ignore, Inspection, randomUuid, refuseUnknown, systemClock, textOf, waitAtMost } from "../actor/spi.ts";
 import { type NodeRequest, requestOf, writeResponse } from "../../src/web/node.ts";
 import { LAST_RESPONSES_MS } from "./limits.ts";

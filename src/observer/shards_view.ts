@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { DurableStores, ShardOwners } from "../../src/durable/spi.ts";
+import type { DurableStores, ShardOwners } from "../entities/spi.ts";
 import { type Clock, unixMs } from "../actor/spi.ts";
 import { MOVE_GAP_MS, MOVES_MAX, MOVING_MS, SHARDS_GAP_MS, SHARDS_MAX, SHARDS_QUIET_GAP_MS } from "./limits.ts";
 import { errorText } from "./shown_text.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { HEARTBEAT_MS } from "../durable/common/limits.ts";
+import { HEARTBEAT_MS } from "../keyed/limits.ts";
 
 /**
  * How many ids of unhandled tells a shard caches. Without a limit, the ids of tells that an operator drops would stay

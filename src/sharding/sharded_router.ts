@@ -10,12 +10,12 @@ import type { ClockTimer } from "../base/clock.ts";
 import { ignore } from "../base/waiting/ignore.ts";
 import { runtimeOf } from "../actor/system.ts";
 import type { IncomingCall } from "../actor/peers.ts";
-import type { EntityRouter, RouterContext } from "../durable/host/entity_router.ts";
-import { InMemoryKind } from "../durable/host/in_memory_kind.ts";
-import type { LoadedActors } from "../durable/host/loaded_actors.ts";
-import { forOwnActors } from "../durable/host/retiring.ts";
-import type { Mailboxes, Operation, OperationRoutes } from "../durable/host/routes.ts";
-import { shardOf } from "../store/shard_of.ts";
+import type { EntityRouter, RouterContext } from "../durable/shard/entity_router.ts";
+import { InMemoryKind } from "../keyed/actors/in_memory_kind.ts";
+import type { LoadedActors } from "../keyed/actors/loaded_actors.ts";
+import { forOwnActors } from "../keyed/actors/retiring.ts";
+import type { Mailboxes, Operation, OperationRoutes } from "../keyed/routes.ts";
+import { shardOf } from "../keyed/shard_of.ts";
 import { entityIdOf, keyOf, kindOf } from "../store/turn.ts";
 import { Balancer } from "./ownership/balancer.ts";
 import { GossipOwnership } from "./ownership/gossip_ownership.ts";
@@ -239,7 +239,7 @@ export class ShardedRouter<O extends Ownership = Ownership> {
     if (!this.#peers.isAlone) this.#ownersRegistration = this.#context.showOwners(() => this.ownership.readOwners());
   }
 
-  /** Performs stages 2 to 6 of the shutdown sequence in `core/closing.ts`. */
+  /** Performs stages 2 to 6 of the shutdown sequence in `entities/keyed/closing.ts`. */
   async #close(): Promise<void> {
     const { deadline, feeds } = this.#context;
     for (const watch of this.#singletonListWatches) watch.cancel();
@@ -265,7 +265,7 @@ export class ShardedRouter<O extends Ownership = Ownership> {
     await Promise.all(staying.map(({ asyncTurns }) => asyncTurns?.ended()));
   }
 
-  /** Whether only this node's actors can reach a kind here; see `host/retiring.ts`. */
+  /** Whether only this node's actors can reach a kind here; see `keyed/actors/retiring.ts`. */
   #isShutOut(name: string): boolean {
     const { retiring } = this.#balancer;
     return retiring.size > 0 && (retiring.has(name) || this.#shutOut.has(name));

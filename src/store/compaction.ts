@@ -4,7 +4,7 @@
  */
 
 import { type KnownOptions, refuseUnknown } from "../base/options/check_options.ts";
-import { checkKey, checkKindName, type Kind, shown } from "../durable/common/kind.ts";
+import { checkKey, checkKindName, type Kind, shown } from "../keyed/kind.ts";
 import type { ProgressOptions, ProjectionStore } from "./store.ts";
 import { entityIdOf, kindOf, OUTPUT_KIND } from "./turn.ts";
 

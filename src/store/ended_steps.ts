@@ -9,7 +9,7 @@
  */
 
 import { randomUuid } from "../base/random.ts";
-import { IDEMPOTENCY_RETENTION_MS, STEP_IDEMPOTENCY_RETENTION_MS } from "../durable/common/limits.ts";
+import { IDEMPOTENCY_RETENTION_MS, STEP_IDEMPOTENCY_RETENTION_MS } from "../keyed/limits.ts";
 import type { IdempotencyRecord, IdempotencyRecordId } from "./turn.ts";
 
 /**

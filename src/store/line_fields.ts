@@ -3,7 +3,7 @@
  * @module
  */
 
-import { VALUE_LENGTH_MAX } from "../durable/common/limits.ts";
+import { VALUE_LENGTH_MAX } from "../keyed/limits.ts";
 import { encodeKey } from "./row_keys.ts";
 
 /** The length limit for names derived from a message type or a key, such as timer names. */

@@ -1,6 +1,6 @@
 /**
  * Defines how receipts are stored in the table of idempotency records. A receipt records that an operator's repair was
- * carried out, so that a resent request does not repeat it. See `host/receipts.ts` for their purpose.
+ * carried out, so that a resent request does not repeat it. See `durable/repair/receipts.ts` for their purpose.
  * @module
  */
 

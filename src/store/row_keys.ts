@@ -8,7 +8,7 @@
  * @module
  */
 
-import { COLLECTION_NAME_LENGTH_MAX } from "../durable/common/limits.ts";
+import { COLLECTION_NAME_LENGTH_MAX } from "../keyed/limits.ts";
 import { ROW_KEY_LENGTH_MAX } from "./limits.ts";
 
 /**

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { compareText } from "./key_range.ts";
+import { compareText } from "../keyed/key_range.ts";
 import { afterPrefix, entityIdOf } from "./turn.ts";
 
 /** The statuses of a workflow that has started and not ended. */

@@ -10,7 +10,7 @@
 import type { Clock } from "../base/clock.ts";
 import { toHex } from "../base/data/hex.ts";
 import { systemRandom } from "../base/random.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../durable/common/limits.ts";
+import { PAGE_LENGTH, PAGE_ROWS } from "../keyed/limits.ts";
 import type { Batch, PositionedEvent } from "./batch.ts";
 import type { CommitRecords } from "./commit_records.ts";
 import type { JobStore } from "./jobs.ts";

@@ -6,7 +6,7 @@
  * @module
  */
 
-import type { EveryField } from "../durable/common/optional.ts";
+import type { EveryField } from "../keyed/optional.ts";
 import { TAGGED } from "../values/tags.ts";
 import { recordEntityIdOf } from "./receipt_ids.ts";
 import type { RowWrites } from "./rows.ts";

@@ -133,7 +133,7 @@ export class Turn {
   /** The row writes, by collection name. A turn that deletes its actor has none, and an actor with rows has a state. */
   collections: Map<string, RowWrites> | undefined;
   answered: IdempotencyRecord | undefined;
-  /** The receipts of the repairs that this turn carries out. See `host/receipts.ts`. */
+  /** The receipts of the repairs that this turn carries out. See `durable/repair/receipts.ts`. */
   receipts: { readonly stream: string; readonly row: IdempotencyRecord }[] | undefined;
   /** Markers for ended workflow steps, so that their idempotency records are purged later. See `ended_steps.ts`. */
   endedSteps: IdempotencyRecord[] | undefined;

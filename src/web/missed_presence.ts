@@ -5,7 +5,7 @@
  * @module
  */
 
-import { PRESENCE_ENTRIES_MAX, type PresenceChange } from "../durable/spi.ts";
+import { PRESENCE_ENTRIES_MAX, type PresenceChange } from "../entities/spi.ts";
 
 /** Merges the presence changes that occur while a client's outlet is full. */
 export class MissedPresence {

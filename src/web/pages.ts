@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type EventBatch, resetItem, textHash, withView } from "../durable/spi.ts";
+import { type EventBatch, resetItem, textHash, withView } from "../entities/spi.ts";
 import { TAGGED, within } from "../actor/spi.ts";
 import { PAGE_LENGTH } from "./limits.ts";
 import { errorOfUnreadable, type Receiver } from "./values.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Relay } from "../durable/spi.ts";
+import type { Relay } from "../entities/spi.ts";
 import type { Clock, ClockTimer } from "../actor/spi.ts";
 import { CLOSING, FINAL, PARTIAL } from "./browser/tunnel_wire.ts";
 import { PART, RECEIPT } from "./browser/wire.ts";

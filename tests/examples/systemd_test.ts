@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { readText } from "../../.tools/lint/source_tree.ts";
-import { CrashingService, Imports } from "../src/durable/host/crashing_service.ts";
+import { CrashingService, Imports } from "../src/durable/crashes/crashing_service.ts";
 import { needs } from "../support/permissions.ts";
 import { edited } from "./edited.ts";
 

@@ -7,4 +7,3 @@ await import("../src/store/postgres_pool_test.ts");
 await import("../src/store/sqlite/statements_test.ts");
 await import("../src/store/sqlite/worker/prepared_test.ts");
 await import("../src/store/store_time_test.ts");
-await import("../src/store/value/refused_streams_test.ts");

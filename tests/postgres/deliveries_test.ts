@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, systemClock } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
-import { shardOf } from "../../src/store/shard_of.ts";
+import { shardOf } from "../../src/keyed/shard_of.ts";
 import type { Turn } from "../../src/store/turn.ts";
 import { add, Balance, Kept, live } from "../src/durable/accounts.ts";
 import { batch, sharedStoreOf, turn } from "../src/durable/engines.ts";

@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { Entities } from "@cinema/cinema/durable";
-import { hostRooms, NEWS } from "../src/durable/host/fixtures/room_tells.ts";
+import { hostRooms, NEWS } from "../src/durable/delivery/fixtures/room_tells.ts";
 import { until } from "../support/patience.ts";
 import { newDatabase, postgresJs } from "./clients.ts";
 

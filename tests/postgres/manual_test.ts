@@ -14,7 +14,7 @@ const PAGES = ["examples/guide/sql/start_from_a_transaction.md", "examples/guide
 
 const examples = (await readSources(".ts")).filter(({ path }) => path.startsWith("src/")).flatMap(databaseSnippetsOf);
 
-const isOfCaller = ({ path }: { path: string }): boolean => path.startsWith("src/durable/caller/");
+const isOfCaller = ({ path }: { path: string }): boolean => path.startsWith("src/entities/caller/");
 
 /** Runs a snippet on this database, with the client of these tests. Returns the first value of each `console.log`. */
 async function run(code: string, url: string): Promise<unknown[]> {

@@ -4,7 +4,7 @@ import { assertEquals } from "@std/assert";
 import { delay } from "@std/async";
 import { ActorSystem, ask } from "@cinema/cinema";
 import { type DurableContext, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
-import { durableStoresOf } from "../../src/durable/spi.ts";
+import { durableStoresOf } from "../../src/entities/spi.ts";
 import { checkHistories } from "../../src/testing/spi.ts";
 import { sharedStoreOf } from "../src/durable/engines.ts";
 import { Cart, Carts, repairStory } from "../src/durable/repair/repairs.ts";

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, type Store } from "@cinema/cinema/durable";
-import { durableStoresOf } from "../../src/durable/core/inspection.ts";
+import { durableStoresOf } from "../../src/entities/inspection/inspection.ts";
 import { trip, Trips } from "../src/durable/fixtures/actors.ts";
 import { until } from "../support/patience.ts";
 import { inStore, pgPool } from "./clients.ts";

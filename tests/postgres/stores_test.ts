@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import type postgres from "postgres";
-import { LEASE_MS } from "../../src/durable/common/limits.ts";
+import { LEASE_MS } from "../../src/keyed/limits.ts";
 import { batch, state, turn } from "../src/durable/engines.ts";
 import { SHARED_RULES } from "../src/store/shared_store_rules.ts";
 import { STORE_RULES } from "../src/store/store_rules.ts";

@@ -1,8 +1,8 @@
 // Some hundred cases of each law, always the same: what fails here was broken by a change. `long.ts` looks for more.
 
 import { assert, assertEquals, assertGreater, assertLess } from "@std/assert";
-import { LARGE_LENGTH } from "../../src/durable/common/limits.ts";
-import { largeActors } from "../../src/durable/host/memory_pressure.ts";
+import { LARGE_LENGTH } from "../../src/keyed/limits.ts";
+import { largeActors } from "../../src/durable/memory/memory_pressure.ts";
 import { sampleOf } from "../support/long.ts";
 import { ALL_PROPERTIES } from "./all_properties.ts";
 import { FrameStorm } from "./frame_storm.ts";

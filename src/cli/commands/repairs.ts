@@ -3,7 +3,7 @@
  * @module
  */
 
-import { checkKey } from "../../../src/durable/common/kind.ts";
+import { checkKey } from "../../keyed/kind.ts";
 import { type Arguments, asUsage } from "../arguments.ts";
 import type { Command, CommandContext } from "../command.ts";
 import { nameOf, UsageError } from "../errors.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { StoreError } from "../../../src/durable/common/errors.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import { backoffMs } from "../../../src/base/waiting/backoff.ts";
 import { sleep } from "../../../src/base/waiting/delay.ts";
 import type { WorkflowDocument } from "../../observer/stored/documents.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { parseStoreLocation, type StoreLocation } from "../../../src/durable/opening/store_location.ts";
+import { parseStoreLocation, type StoreLocation } from "../../entities/opening/store_location.ts";
 import { type Arguments, asUsage } from "../arguments.ts";
 import type { CommandContext } from "../command.ts";
 import { UsageError } from "../errors.ts";

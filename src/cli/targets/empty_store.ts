@@ -6,7 +6,7 @@
 import fs from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { Caller, PostgresStore, SqliteStore } from "../../../src/durable/mod.ts";
-import { platform } from "../../../src/durable/opening/platform.ts";
+import { platform } from "../../entities/opening/platform.ts";
 import { NO_STORE } from "../../store/postgres/setup.ts";
 import { textOf } from "../../../src/base/data/error_text.ts";
 import type { CommandContext } from "../command.ts";

@@ -5,7 +5,7 @@
 
 import { Caller, type Workflow, workflow } from "../../../src/durable/mod.ts";
 import type { PostgresEngine } from "../../store/postgres/engine.ts";
-import { shardOf } from "../../store/shard_of.ts";
+import { shardOf } from "../../keyed/shard_of.ts";
 import { backendOf } from "../../store/store.ts";
 import { keyOf, kindOf } from "../../store/turn.ts";
 import type { AnyMessage } from "../../actor/message.ts";

@@ -4,7 +4,7 @@
  */
 
 import { statSync } from "node:fs";
-import { StoreError } from "../../../src/durable/common/errors.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import type { SqliteEngine } from "../../store/sqlite/engine.ts";
 import { KEEPS_FORMAT, SqliteStore } from "../../store/sqlite/store.ts";
 import { backendOf } from "../../store/store.ts";

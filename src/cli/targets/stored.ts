@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type ReadSource, StoredWorkflows } from "../../../src/durable/caller/reads.ts";
+import { type ReadSource, StoredWorkflows } from "../../entities/caller/reads.ts";
 import { QUEUE_KIND } from "../../workflow/queue/messages.ts";
 import { excerptOf } from "../../../src/durable/repair/excerpt.ts";
 import { formatDeliveryId } from "../../../src/durable/repair/operations.ts";

@@ -5,7 +5,7 @@
 
 import { ROW_OVERHEAD } from "../../store/rows.ts";
 import { warnOfLostFields } from "../../store/value/lost_fields.ts";
-import { encode } from "../../store/value/storable.ts";
+import { encode } from "../../keyed/value/storable.ts";
 import { RECENT_ROWS_LENGTH_MAX } from "./limits.ts";
 import { rowName, type UsedRow } from "./invocation_rows.ts";
 

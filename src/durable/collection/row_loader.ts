@@ -3,7 +3,7 @@
  * @module
  */
 
-import { LOADS_BEFORE_WARNING, PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
+import { LOADS_BEFORE_WARNING, PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
 import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../../store/row_keys.ts";
 import type { CollectionRow, Span } from "../../store/rows.ts";
 import type { ShardStore } from "../../store/store.ts";

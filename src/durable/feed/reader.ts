@@ -8,7 +8,7 @@
  */
 
 import { CinemaError } from "../../actor/errors/errors.ts";
-import { ActorHeldError } from "../common/errors.ts";
+import { ActorHeldError } from "../../keyed/errors.ts";
 import { type CachedSegment, type EventBatch, eventsOf } from "./cache.ts";
 import { type Cursor, encodeCursor, NO_EVENT } from "./cursor.ts";
 import type { OffsetResult } from "./start_offsets.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { CrashGuard } from "../host/crash_guard.ts";
-import { BACKFILLS_MAX } from "../host/limits.ts";
+import type { CrashGuard } from "../crashes/crash_guard.ts";
+import { BACKFILLS_MAX } from "../limits.ts";
 import type { EntryErrors, FillWatcher, KindIndexes } from "./kind_indexes.ts";
 
 /** Runs the backfills of one scan in one shard, and ends the scan's crash guard once they have made progress. */

@@ -4,8 +4,8 @@
  */
 
 import type { TurnOutcome } from "../actor/gate.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
-import type { Shard } from "../host/shard.ts";
+import { PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
+import type { Shard } from "../shard/shard.ts";
 import { AFTER_ALL_KEYS, decodeKey, encodePart, SUCCESSOR_SUFFIX } from "../../store/row_keys.ts";
 import { sizeIn, type Span } from "../../store/rows.ts";
 import { entityIdOf, Turn } from "../../store/turn.ts";

@@ -4,8 +4,8 @@
  */
 
 import { hash } from "../../base/data/rendezvous.ts";
-import { fromBase64Url, toBase64Url } from "../common/base64url.ts";
-import { shown } from "../common/kind.ts";
+import { fromBase64Url, toBase64Url } from "../../base/data/base64url.ts";
+import { shown } from "../../keyed/kind.ts";
 import {
   decodeValues,
   encodeValues,

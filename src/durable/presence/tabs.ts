@@ -6,7 +6,7 @@
  * @module
  */
 
-import type { Operation } from "../host/routes.ts";
+import type { Operation } from "../../keyed/routes.ts";
 import { CLOSED_TAB_MS, LATE_EXPIRY_MS, UNREPORTED_TAB_MS } from "./limits.ts";
 
 /** A client that is present at an actor. */

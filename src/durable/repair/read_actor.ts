@@ -5,7 +5,7 @@
 
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import { recover } from "../actor/recovery.ts";
-import { HeldBy } from "../common/errors.ts";
+import { HeldBy } from "../../keyed/errors.ts";
 import type { Loaded, ShardStore } from "../../store/store.ts";
 import { describeWithCauses } from "../../workflow/api/errors.ts";
 

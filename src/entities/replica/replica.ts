@@ -6,9 +6,9 @@
 
 import type { ActorSystem } from "../../../mod.ts";
 import { Dialler, parseAddress } from "../../../remote/spi.ts";
-import { CloseDeadline } from "../../durable/host/close_deadline.ts";
+import { CloseDeadline } from "../../keyed/close_deadline.ts";
 import { PostgresStore } from "../../durable/mod.ts";
-import type { PendingOpen } from "../../durable/opening/parts.ts";
+import type { PendingOpen } from "../opening/parts.ts";
 import { replicaTableOf } from "../../store/postgres/replica_table.ts";
 import { cellOf, ignore } from "../../actor/spi.ts";
 import { connectTo } from "./database_url.ts";

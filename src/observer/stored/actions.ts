@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { WorkflowRef } from "../../../src/durable/spi.ts";
+import type { WorkflowRef } from "../../entities/spi.ts";
 import { READ_TIMEOUT_MS } from "../limits.ts";
 import type { ReachedKind } from "./inventory.ts";
 import { quoted, type RequestFields, RouteError } from "./query.ts";

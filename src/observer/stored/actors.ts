@@ -3,7 +3,7 @@
  * @module
  */
 
-import { compareText, entity, entityIdOf, FAILING_FIRST, timerNameOf } from "../../../src/durable/spi.ts";
+import { compareText, entity, entityIdOf, FAILING_FIRST, timerNameOf } from "../../entities/spi.ts";
 import { EXCERPT_CHARS, EXCERPT_ROW_CHARS } from "../limits.ts";
 import type { Inventory, ReachedKind } from "./inventory.ts";
 import { type Disclosure, HIDDEN, piecesOf } from "./disclosure.ts";

@@ -5,7 +5,7 @@
  */
 
 import { type AnyMessage, MessageError, MessageRefusedError, Rejection, UnhandledMessageError } from "../../../mod.ts";
-import { CHECKS_INPUT, entity, excerptOf, internalsOf, workflow } from "../../../src/durable/spi.ts";
+import { CHECKS_INPUT, entity, excerptOf, internalsOf, workflow } from "../../entities/spi.ts";
 import { textOf } from "../../actor/spi.ts";
 import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX, VALUE_DEPTH_MAX } from "../limits.ts";
 import { errorText } from "../shown_text.ts";

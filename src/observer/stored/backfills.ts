@@ -3,7 +3,7 @@
  * @module
  */
 
-import { RuleTimes, SCHEDULED_RUNS_MAX, type ScheduleStatus } from "../../../src/durable/spi.ts";
+import { RuleTimes, SCHEDULED_RUNS_MAX, type ScheduleStatus } from "../../entities/spi.ts";
 import { unixMs } from "../../actor/spi.ts";
 import { READ_TIMEOUT_MS } from "../limits.ts";
 import type { BackfillDocument } from "./documents.ts";

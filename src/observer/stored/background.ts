@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type QueueDetails, type QueueStatus, type ScheduleStatus, WAITING_NAMED } from "../../../src/durable/spi.ts";
+import { type QueueDetails, type QueueStatus, type ScheduleStatus, WAITING_NAMED } from "../../entities/spi.ts";
 import { EXCERPT_ROW_CHARS, READ_TIMEOUT_MS } from "../limits.ts";
 import { type Inventory, type ReachedKind, reachesQueue } from "./inventory.ts";
 import type { Disclosure } from "./disclosure.ts";

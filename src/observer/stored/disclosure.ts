@@ -4,7 +4,7 @@
  * @module
  */
 
-import { excerptOf } from "../../../src/durable/spi.ts";
+import { excerptOf } from "../../entities/spi.ts";
 import { EXCERPT_CHARS } from "../limits.ts";
 import type { Excerpt } from "./documents.ts";
 import { quoted, type RequestFields, RouteError } from "./query.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { errorIdOf } from "../../../src/durable/spi.ts";
+import { errorIdOf } from "../../entities/spi.ts";
 import { keepStart } from "../../actor/spi.ts";
 import { ERROR_CHARS_MAX } from "../limits.ts";
 import type { DistinctErrors, ErrorCount } from "./documents.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { DurableStores, DurableView } from "../../../src/durable/spi.ts";
+import type { DurableStores, DurableView } from "../../entities/spi.ts";
 import { type Clock, ignore } from "../../actor/spi.ts";
 import { EXPORT_STALL_MS } from "../limits.ts";
 import { answer } from "../responses.ts";

@@ -15,7 +15,7 @@ import {
   StoreError,
   UNDONE_SINCE,
   type WorkflowRef,
-} from "../../../src/durable/spi.ts";
+} from "../../entities/spi.ts";
 import { unixMs } from "../../actor/spi.ts";
 import { MATCHES_MAX, READ_TIMEOUT_MS, UNTAGGED_READ_MAX } from "../limits.ts";
 import type { ReachedKind } from "./inventory.ts";

@@ -4,7 +4,7 @@
  */
 
 import { systemClock } from "../../../mod.ts";
-import { sharedCauseOf, WHEN_CAUGHT_UP, type WorkflowRef, type WorkflowStatus } from "../../../src/durable/spi.ts";
+import { sharedCauseOf, WHEN_CAUGHT_UP, type WorkflowRef, type WorkflowStatus } from "../../entities/spi.ts";
 import { type Clock, ignore, keepStart, sleep } from "../../actor/spi.ts";
 import { ERROR_CHARS_MAX, REPAIR_ERRORS_MAX, SURVEY_TIMEOUT_MS } from "../limits.ts";
 import type { HoldAdvice, RemainingHold, RepairProgress } from "./documents.ts";

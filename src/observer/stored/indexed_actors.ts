@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { IndexRange, IndexValue } from "../../../src/durable/spi.ts";
+import type { IndexRange, IndexValue } from "../../entities/spi.ts";
 import { INDEX_TIMEOUT_MS } from "../limits.ts";
 import { unixMs } from "../../actor/spi.ts";
 import type { ReachedKind } from "./inventory.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type DurableStores, type DurableView, type Entities, QUEUE_KIND } from "../../../src/durable/spi.ts";
+import { type DurableStores, type DurableView, type Entities, QUEUE_KIND } from "../../entities/spi.ts";
 import { type Clock, keepStart, textOf } from "../../actor/spi.ts";
 import { ERROR_CHARS_MAX, TROUBLES_READ_MAX } from "../limits.ts";
 import type { OtherNodes } from "../other_nodes.ts";

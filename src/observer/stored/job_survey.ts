@@ -7,7 +7,7 @@
  * @module
  */
 
-import { hasFailedSince, internalsOf, UNDONE_SINCE } from "../../../src/durable/spi.ts";
+import { hasFailedSince, internalsOf, UNDONE_SINCE } from "../../entities/spi.ts";
 import type { Clock } from "../../actor/spi.ts";
 import {
   FAILED_EARLIER_MS,

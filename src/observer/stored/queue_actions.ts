@@ -3,7 +3,7 @@
  * @module
  */
 
-import { DELAY_MAX_MS } from "../../../src/durable/spi.ts";
+import { DELAY_MAX_MS } from "../../entities/spi.ts";
 import { ignore, unixMs } from "../../actor/spi.ts";
 import { READ_TIMEOUT_MS, SURVEY_TIMEOUT_MS } from "../limits.ts";
 import { groupOption } from "./background.ts";

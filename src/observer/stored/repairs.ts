@@ -4,7 +4,7 @@
  */
 
 import { Rejection } from "../../../mod.ts";
-import { codeOf, entity, ONLY_IF, workflow } from "../../../src/durable/spi.ts";
+import { codeOf, entity, ONLY_IF, workflow } from "../../entities/spi.ts";
 import { copyOf } from "../../actor/spi.ts";
 import { LOOKS_PER_LINE, MATCHES_MAX, READ_TIMEOUT_MS, REPAIR_ERRORS_MAX, REPAIRS_AT_ONCE } from "../limits.ts";
 import { errorText } from "../shown_text.ts";

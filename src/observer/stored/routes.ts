@@ -5,7 +5,7 @@
  */
 
 import { Rejection } from "../../../mod.ts";
-import type { DurableStores } from "../../../src/durable/spi.ts";
+import type { DurableStores } from "../../entities/spi.ts";
 import { type Clock, textOf, unixMs } from "../../actor/spi.ts";
 import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX } from "../limits.ts";
 import { answer, json } from "../responses.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { entityIdOf, workflow, type WorkflowRef } from "../../../src/durable/spi.ts";
+import { entityIdOf, workflow, type WorkflowRef } from "../../entities/spi.ts";
 import { READ_TIMEOUT_MS, WITHDRAWAL_MS } from "../limits.ts";
 import type { ReachedKind } from "./inventory.ts";
 

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { REQUEST_KEPT_MS, textHash } from "../../../src/durable/spi.ts";
+import { REQUEST_KEPT_MS, textHash } from "../../entities/spi.ts";
 import type { Clock } from "../../actor/spi.ts";
 import type { RepairProgress } from "./documents.ts";
 

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { sharedCauseOf } from "../../../src/durable/spi.ts";
+import { sharedCauseOf } from "../../entities/spi.ts";
 import { keepStart } from "../../actor/spi.ts";
 import { CAUSES_OF_KIND_MAX, ERROR_CHARS_MAX } from "../limits.ts";
 import type { TroubleGroup } from "./documents.ts";

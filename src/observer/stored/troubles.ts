@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type ListOptions, POSTPONED, sharedCauseOf, workflow } from "../../../src/durable/spi.ts";
+import { type ListOptions, POSTPONED, sharedCauseOf, workflow } from "../../entities/spi.ts";
 import { type Clock, ignore, textOf, unixMs } from "../../actor/spi.ts";
 import { CAUSES_MAX, SURVEY_TIMEOUT_MS, TROUBLES_READ_MAX } from "../limits.ts";
 import { type Inventory, type NodeReport, type ReachedKind, reachesQueue } from "./inventory.ts";

@@ -9,7 +9,7 @@ import {
   type EveryField,
   WITH_PENDING_DETAILS,
   workflow,
-} from "../../../src/durable/spi.ts";
+} from "../../entities/spi.ts";
 import { ignore, keepStart, unixMs } from "../../actor/spi.ts";
 import { ERROR_CHARS_MAX, EXCERPT_CHARS, EXCERPT_ROW_CHARS, SURVEY_TIMEOUT_MS } from "../limits.ts";
 import type { ReachedKind } from "./inventory.ts";

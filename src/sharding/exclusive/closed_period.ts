@@ -8,9 +8,9 @@
  */
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
-import type { CarriedStates } from "../../durable/host/carried_states.ts";
-import type { RouterContext } from "../../durable/host/entity_router.ts";
-import type { KeyLocks } from "../../durable/host/key_locks.ts";
+import type { CarriedStates } from "../../keyed/actors/carried_states.ts";
+import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { KeyLocks } from "../../keyed/actors/key_locks.ts";
 import { PERIOD_POLL_MS } from "../limits.ts";
 import type { EndedKey, PageRequest, PeriodResponses, Successor } from "../protocol/period_requests.ts";
 

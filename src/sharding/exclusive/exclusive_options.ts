@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { RouterContext } from "../../durable/host/entity_router.ts";
+import type { RouterContext } from "../../durable/shard/entity_router.ts";
 import type { Ownership } from "../ownership/ownership.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import type { Peers } from "../protocol/peers.ts";

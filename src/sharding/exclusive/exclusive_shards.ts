@@ -13,9 +13,9 @@
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import type { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
-import { logWhileStuck, STUCK_MS } from "../../durable/host/stuck_waits.ts";
-import { shardOf } from "../../store/shard_of.ts";
+import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
+import { logWhileStuck, STUCK_MS } from "../../keyed/actors/stuck_waits.ts";
+import { shardOf } from "../../keyed/shard_of.ts";
 import { InMemoryShard, type ShardLease } from "../in_memory/in_memory_shard.ts";
 import type { ExclusiveOptions } from "./exclusive_options.ts";
 import type { LocalShard, OwnedElsewhere } from "../placement/own_shards.ts";

@@ -12,10 +12,10 @@
  */
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
-import { CarriedStates, logLostState } from "../../durable/host/carried_states.ts";
-import { ExclusiveActors } from "../../durable/host/exclusive_actors.ts";
-import type { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
-import { logWhileStuck } from "../../durable/host/stuck_waits.ts";
+import { CarriedStates, logLostState } from "../../keyed/actors/carried_states.ts";
+import { ExclusiveActors } from "../../keyed/actors/exclusive_actors.ts";
+import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
+import { logWhileStuck } from "../../keyed/actors/stuck_waits.ts";
 import { newClaimId } from "../../store/store.ts";
 import { PERIOD_POLL_MS } from "../limits.ts";
 import type { ExclusiveOptions } from "./exclusive_options.ts";

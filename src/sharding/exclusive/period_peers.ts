@@ -6,7 +6,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { Delay, waitAtMost } from "../../base/waiting/delay.ts";
 import type { TermReply } from "../../actor/peers.ts";
-import { STUCK_MS } from "../../durable/host/stuck_waits.ts";
+import { STUCK_MS } from "../../keyed/actors/stuck_waits.ts";
 import { PERIOD_POLL_MS } from "../limits.ts";
 import type { ExclusiveOptions } from "./exclusive_options.ts";
 import type { OwnedShards, PeriodRequest, PeriodResponses } from "../protocol/period_requests.ts";

@@ -4,10 +4,10 @@
  */
 
 import type { SendOptions } from "../../actor/addr.ts";
-import type { RouterContext } from "../../durable/host/entity_router.ts";
-import type { ExclusiveActors } from "../../durable/host/exclusive_actors.ts";
-import type { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
-import type { Operation } from "../../durable/host/routes.ts";
+import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { ExclusiveActors } from "../../keyed/actors/exclusive_actors.ts";
+import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
+import type { Operation } from "../../keyed/routes.ts";
 import { entityIdOf } from "../../store/turn.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 

@@ -5,10 +5,10 @@
  */
 
 import type { SendOptions } from "../../actor/addr.ts";
-import type { RunningKey, RunningKeySource } from "../../durable/host/entity_router.ts";
-import { entitiesClosedError } from "../../durable/host/running_errors.ts";
-import { compareText } from "../../store/key_range.ts";
-import { shardOf } from "../../store/shard_of.ts";
+import type { RunningKey, RunningKeySource } from "../../durable/shard/entity_router.ts";
+import { entitiesClosedError } from "../../keyed/running_errors.ts";
+import { compareText } from "../../keyed/key_range.ts";
+import { shardOf } from "../../keyed/shard_of.ts";
 import { type KeyRange, newClaimId } from "../../store/store.ts";
 import type { RunningKeysRequest } from "../protocol/peers.ts";
 import type { Ownership } from "../ownership/ownership.ts";

@@ -16,7 +16,7 @@ import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Sleeper } from "../../base/waiting/delay.ts";
 import { MessageError } from "../../actor/errors/message_errors.ts";
-import { durableKindError } from "../../durable/host/running_errors.ts";
+import { durableKindError } from "../../keyed/running_errors.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import { runningRequest } from "../protocol/owns_requests.ts";
 import type { Peers, RunningKeysRequest, RunningKeysResponse } from "../protocol/peers.ts";

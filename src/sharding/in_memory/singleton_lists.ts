@@ -8,7 +8,7 @@ import type { Clock, ClockTimer } from "../../base/clock.ts";
 import { hash } from "../../base/data/rendezvous.ts";
 import { scheduleInBackground } from "../../base/waiting/background_timer.ts";
 import { warn } from "../../base/log.ts";
-import type { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
+import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { Peers } from "../protocol/peers.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 

@@ -6,8 +6,8 @@
 
 import type { Clock } from "../../base/clock.ts";
 import type { Semaphore } from "../../base/waiting/semaphore.ts";
-import type { DurableEvent } from "../../durable/common/events.ts";
-import { LEASE_MS } from "../../durable/common/limits.ts";
+import type { DurableEvent } from "../../keyed/events.ts";
+import { LEASE_MS } from "../../keyed/limits.ts";
 import type { Lease } from "../../store/shared_store.ts";
 import { DUPLICATE_BEATS_MIN } from "../limits.ts";
 

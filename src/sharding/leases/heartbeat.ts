@@ -8,9 +8,9 @@
 
 import type { Clock } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import { StoreError } from "../../durable/common/errors.ts";
-import type { DurableEvent } from "../../durable/common/events.ts";
-import { LEASE_MS } from "../../durable/common/limits.ts";
+import { StoreError } from "../../keyed/errors.ts";
+import type { DurableEvent } from "../../keyed/events.ts";
+import { LEASE_MS } from "../../keyed/limits.ts";
 import type { Lease, SharedShard, SharedStore } from "../../store/shared_store.ts";
 import type { Claim } from "../../store/store.ts";
 import { warnIfSetBack } from "../../store/store_time.ts";
@@ -121,7 +121,7 @@ export class Heartbeat {
 
   /**
    * During a store outage, registers a listener for its end, and returns a function that removes the listener. Returns
-   * undefined if there is no outage. See `AfterOutage` in `host/delivery_retries.ts`.
+   * undefined if there is no outage. See `AfterOutage` in `durable/delivery/delivery_retries.ts`.
    */
   afterOutage(listener: () => void): (() => void) | undefined {
     if (!this.isFailing) return undefined;

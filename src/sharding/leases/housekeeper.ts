@@ -7,8 +7,8 @@
  * @module
  */
 
-import type { DurableEvent } from "../../durable/common/events.ts";
-import { HOUSEKEEPING_MS } from "../../durable/common/limits.ts";
+import type { DurableEvent } from "../../keyed/events.ts";
+import { HOUSEKEEPING_MS } from "../../keyed/limits.ts";
 import type { Lease, SharedStore } from "../../store/shared_store.ts";
 
 /** The period at the start of each hour in which another node takes over the purge if the chosen node is gone. */

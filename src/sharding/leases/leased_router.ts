@@ -5,11 +5,11 @@
 
 import { ignore } from "../../base/waiting/ignore.ts";
 import { runtimeOf } from "../../actor/system.ts";
-import type { EntityRouter, StuckInInbox } from "../../durable/host/entity_router.ts";
-import { type Hosting, isHostedWorkflow } from "../../durable/host/features.ts";
-import { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
-import type { Projection, ProjectionSpec } from "../../durable/host/projection.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import type { EntityRouter, StuckInInbox } from "../../durable/shard/entity_router.ts";
+import { type Hosting, isHostedWorkflow } from "../../durable/shard/features.ts";
+import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
+import type { Projection, ProjectionSpec } from "../../durable/projection/projection.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import { InboxReader } from "../../durable/inbox/reader.ts";
 import type { Inbox } from "../../store/inbox.ts";
 import type { SharedStore } from "../../store/shared_store.ts";

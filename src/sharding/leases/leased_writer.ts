@@ -6,8 +6,8 @@
 import type { Clock } from "../../base/clock.ts";
 import { sleep } from "../../base/waiting/delay.ts";
 import { type CommitWriter, ShardLostError } from "../../durable/actor/gate.ts";
-import { HEARTBEAT_MS } from "../../durable/common/limits.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import { HEARTBEAT_MS } from "../../keyed/limits.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import type { Batch } from "../../store/batch.ts";
 import type { SharedShard } from "../../store/shared_store.ts";
 import type { Claim, Commit } from "../../store/store.ts";

@@ -3,9 +3,9 @@
  * @module
  */
 
-import type { RouterContext } from "../../durable/host/entity_router.ts";
-import type { Hosting } from "../../durable/host/features.ts";
-import type { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
+import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { Hosting } from "../../durable/shard/features.ts";
+import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import type { Balancer } from "../ownership/balancer.ts";
 import type { RoutedSharding } from "../sharded_router.ts";

@@ -6,9 +6,9 @@
 
 import { ignore } from "../../base/waiting/ignore.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
-import type { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
-import type { ExclusiveActors } from "../../durable/host/exclusive_actors.ts";
-import { retire } from "../../durable/host/retiring.ts";
+import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
+import type { ExclusiveActors } from "../../keyed/actors/exclusive_actors.ts";
+import { retire } from "../../keyed/actors/retiring.ts";
 import { ExclusiveShards } from "../exclusive/exclusive_shards.ts";
 import { InMemoryShard, type ShardLease } from "../in_memory/in_memory_shard.ts";
 import { BACKGROUND_MOVES_MAX } from "../limits.ts";
@@ -113,7 +113,7 @@ export class Balancer<O extends Ownership = Ownership> {
 
   /**
    * Moves the actors by key to other nodes, or stops them, while the durable actors are still open for their saves; see
-   * `host/retiring.ts`. Returns undefined if there is nothing to wait for.
+   * `keyed/actors/retiring.ts`. Returns undefined if there is nothing to wait for.
    */
   retireInMemory(shutOut: () => Promise<unknown>): Promise<void> | undefined {
     const { context, hosted } = this.#options;

@@ -5,16 +5,16 @@
 
 import { sleep } from "../../base/waiting/delay.ts";
 import { ShardLostError, ShardMovedError } from "../../durable/actor/gate.ts";
-import { StoreError } from "../../durable/common/errors.ts";
-import { BLOCKED } from "../../durable/common/limits.ts";
-import { EarlierTells } from "../../durable/host/earlier_tells.ts";
-import { type Hosting, isHostedWorkflow } from "../../durable/host/features.ts";
-import { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
-import type { HistoryStore } from "../../durable/host/projection.ts";
-import { Shard } from "../../durable/host/shard.ts";
-import { UndeletedTells } from "../../durable/host/tell_deleter.ts";
-import { TimerPermits } from "../../durable/host/timer_permits.ts";
-import { shardOf } from "../../store/shard_of.ts";
+import { StoreError } from "../../keyed/errors.ts";
+import { BLOCKED } from "../../keyed/limits.ts";
+import { EarlierTells } from "../../durable/delivery/earlier_tells.ts";
+import { type Hosting, isHostedWorkflow } from "../../durable/shard/features.ts";
+import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
+import type { HistoryStore } from "../../durable/projection/projection.ts";
+import { Shard } from "../../durable/shard/shard.ts";
+import { UndeletedTells } from "../../durable/delivery/tell_deleter.ts";
+import { TimerPermits } from "../../durable/delivery/timer_permits.ts";
+import { shardOf } from "../../keyed/shard_of.ts";
 import type { SharedShard } from "../../store/shared_store.ts";
 import type { Claim } from "../../store/store.ts";
 import { keyOf, kindOf } from "../../store/turn.ts";

@@ -5,9 +5,9 @@
 
 import { ignore } from "../../base/waiting/ignore.ts";
 import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
-import { isUnawaited } from "../../durable/actor/messages/delivery.ts";
-import { NotStoredError } from "../../durable/common/errors.ts";
-import type { SharedShardHost } from "../../durable/host/shard.ts";
+import { isUnawaited } from "../../keyed/delivery.ts";
+import { NotStoredError } from "../../keyed/errors.ts";
+import type { SharedShardHost } from "../../durable/shard/shard.ts";
 import { IN_FLIGHT_WAIT_MS } from "../limits.ts";
 import { forwardingRequest } from "../protocol/owns_requests.ts";
 import type { Peers } from "../protocol/peers.ts";

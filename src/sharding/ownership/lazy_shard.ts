@@ -13,9 +13,9 @@
 import type { SendOptions } from "../../actor/addr.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { ShardLostError } from "../../durable/actor/gate.ts";
-import type { LoadedActors } from "../../durable/host/loaded_actors.ts";
-import type { Operation } from "../../durable/host/routes.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import type { LoadedActors } from "../../keyed/actors/loaded_actors.ts";
+import type { Operation } from "../../keyed/routes.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import { INDEX_KIND } from "../../durable/index/layout.ts";
 import type { SharedShard } from "../../store/shared_store.ts";
 import type { Claim } from "../../store/store.ts";

@@ -4,8 +4,8 @@
  */
 
 import type { CommitGate } from "../../durable/actor/gate.ts";
-import type { ShardWorkflows } from "../../durable/host/features.ts";
-import { Shard } from "../../durable/host/shard.ts";
+import type { ShardWorkflows } from "../../durable/shard/features.ts";
+import { Shard } from "../../durable/shard/shard.ts";
 import { LazyShard } from "./lazy_shard.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 

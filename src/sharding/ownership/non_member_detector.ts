@@ -3,7 +3,7 @@
  * @module
  */
 
-import { LEASE_MS } from "../../durable/common/limits.ts";
+import { LEASE_MS } from "../../keyed/limits.ts";
 import type { LeasedSharding } from "../leases/stored.ts";
 
 /** Reports nodes that hold a lease in the store but are not cluster members, since their actors are unreachable. */

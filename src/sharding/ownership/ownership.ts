@@ -8,7 +8,7 @@
  * @module
  */
 
-import type { RouterContext } from "../../durable/host/entity_router.ts";
+import type { RouterContext } from "../../durable/shard/entity_router.ts";
 import type { ShardLease } from "../in_memory/in_memory_shard.ts";
 import type { OwnershipPeriod } from "../exclusive/ownership_period.ts";
 import type { PeriodPeers } from "../exclusive/period_peers.ts";

@@ -6,8 +6,8 @@
 import type { Clock } from "../../base/clock.ts";
 import { addNew } from "../../base/data/add_new.ts";
 import { writeLog } from "../../base/log.ts";
-import { formatSteps } from "../../durable/host/event_loop.ts";
-import type { ShardWorkflows } from "../../durable/host/features.ts";
+import { formatSteps } from "../../keyed/event_loop.ts";
+import type { ShardWorkflows } from "../../durable/shard/features.ts";
 import { STUCK_SHARD_MS, STUCK_SHARD_WARNING_MS } from "../limits.ts";
 
 const LOG_STAGES = [

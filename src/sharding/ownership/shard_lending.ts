@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { HostedWorkflow, JobLoan, ShardLoad } from "../../durable/host/features.ts";
-import { shardOf } from "../../store/shard_of.ts";
+import type { HostedWorkflow, JobLoan, ShardLoad } from "../../durable/shard/features.ts";
+import { shardOf } from "../../keyed/shard_of.ts";
 import { ShardLoans } from "../work_stealing/shard_loans.ts";
 import type { LeasedSharding } from "../leases/stored.ts";
 import { claimHolder, workflowsOf } from "./local_shards.ts";

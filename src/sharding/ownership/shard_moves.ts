@@ -24,7 +24,7 @@
 
 import { ignore } from "../../base/waiting/ignore.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
-import { InMemoryKind } from "../../durable/host/in_memory_kind.ts";
+import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import { BACKGROUND_MOVES_MAX, CONCURRENT_MOVES_SHARE } from "../limits.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 import type { Ownership, Sharding } from "./ownership.ts";

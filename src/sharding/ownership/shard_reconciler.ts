@@ -4,7 +4,7 @@
  */
 
 import { ShardLostError } from "../../durable/actor/gate.ts";
-import { isHostedWorkflow } from "../../durable/host/features.ts";
+import { isHostedWorkflow } from "../../durable/shard/features.ts";
 import { INBOX_KIND } from "../../store/inbox.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";
 import { HEARTBEATS_PER_RECONCILE } from "../limits.ts";

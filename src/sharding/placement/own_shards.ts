@@ -23,8 +23,8 @@
 
 import type { SendOptions } from "../../actor/addr.ts";
 import type { Delay } from "../../base/waiting/delay.ts";
-import type { LoadedActors } from "../../durable/host/loaded_actors.ts";
-import type { Operation } from "../../durable/host/routes.ts";
+import type { LoadedActors } from "../../keyed/actors/loaded_actors.ts";
+import type { Operation } from "../../keyed/routes.ts";
 
 /** A shard whose actors run in this process. */
 export interface LocalShard {

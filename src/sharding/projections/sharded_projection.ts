@@ -10,10 +10,15 @@ import { type Backoff, backoffMs } from "../../base/waiting/backoff.ts";
 import { Sleeper, waitAtMost } from "../../base/waiting/delay.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
 import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
-import type { DurableEvent } from "../../durable/common/events.ts";
-import type { Projection, ProjectionSpec, ProjectionStatus, RunningProjection } from "../../durable/host/projection.ts";
-import type { Shard } from "../../durable/host/shard.ts";
-import { RETRY } from "../../durable/common/limits.ts";
+import type { DurableEvent } from "../../keyed/events.ts";
+import type {
+  Projection,
+  ProjectionSpec,
+  ProjectionStatus,
+  RunningProjection,
+} from "../../durable/projection/projection.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
+import { RETRY } from "../../keyed/limits.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import { AbsentProjection } from "./absent_projection.ts";
 import { PROJECTION_ABSENT_MS, PROJECTION_BATCHES_MAX } from "../limits.ts";

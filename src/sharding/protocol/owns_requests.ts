@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { JobLoan } from "../../durable/host/features.ts";
+import type { JobLoan } from "../../durable/shard/features.ts";
 import type { LoanMessage, PeerRequest, RunningKeysRequest } from "./peers.ts";
 
 /** What a request of type `owns` asks for. The function that builds each request describes it. */

@@ -17,10 +17,10 @@ import {
 } from "../../actor/errors/message_errors.ts";
 import type { Outcome } from "../../actor/errors/outcome.ts";
 import { textOfCause, withCause } from "../../values/causes.ts";
-import { codeOf, type ErrorCode, withCode } from "../../durable/common/error_codes.ts";
-import { ActorHeldError, NotStoredError, OwnerLostError, StoreLostError } from "../../durable/common/errors.ts";
-import { optional } from "../../durable/common/optional.ts";
-import { type ClassOfRejection, classOfRejection, restoreRejection } from "../../store/value/rejections.ts";
+import { codeOf, type ErrorCode, withCode } from "../../keyed/error_codes.ts";
+import { ActorHeldError, NotStoredError, OwnerLostError, StoreLostError } from "../../keyed/errors.ts";
+import { optional } from "../../keyed/optional.ts";
+import { type ClassOfRejection, classOfRejection, restoreRejection } from "../../keyed/value/rejections.ts";
 
 /** The response to a `PeerRequest`. It is serialized with the value codec. */
 export type PeerResponse =

@@ -6,10 +6,10 @@
 
 import type { AnyMessage } from "../../actor/message.ts";
 import type * as cluster from "../../actor/peers.ts";
-import type { Origin } from "../../durable/actor/messages/delivery.ts";
+import type { Origin } from "../../keyed/delivery.ts";
 import type { Push } from "../../durable/feed/protocol.ts";
-import type { JobLoan } from "../../durable/host/features.ts";
-import type { Operation } from "../../durable/host/routes.ts";
+import type { JobLoan } from "../../durable/shard/features.ts";
+import type { Operation } from "../../keyed/routes.ts";
 import type { KeyRange } from "../../store/store.ts";
 import { IN_FLIGHT_WAIT_MS } from "../limits.ts";
 import { ownershipRequest } from "./owns_requests.ts";

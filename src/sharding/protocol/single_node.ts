@@ -4,8 +4,8 @@
  */
 
 import { MailboxClosedError } from "../../actor/errors/message_errors.ts";
-import { StoreError } from "../../durable/common/errors.ts";
-import { inUseError } from "../../durable/host/entity_router.ts";
+import { StoreError } from "../../keyed/errors.ts";
+import { inUseError } from "../../durable/shard/entity_router.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import { newClaimId } from "../../store/store.ts";
 import type { EntityNode, Peers } from "./peers.ts";

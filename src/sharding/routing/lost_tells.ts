@@ -11,7 +11,7 @@
  */
 
 import type { Reports } from "../../actor/runtime/reporting/reports.ts";
-import { OwnerLostError } from "../../durable/common/errors.ts";
+import { OwnerLostError } from "../../keyed/errors.ts";
 import { sendResultOfError, type ShardTask } from "./shard_task.ts";
 
 /** For each reason, the text that completes the sentence "The tell was dropped, because ...". */

@@ -13,11 +13,11 @@ import { type BlockedSender, blockedSender, currentSender } from "../../actor/ru
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { scheduleInBackground } from "../../base/waiting/background_timer.ts";
 import { MailboxClosedError, MessageError } from "../../actor/errors/message_errors.ts";
-import { OwnerLostError } from "../../durable/common/errors.ts";
-import { TRY_SEND_BUFFER_MS } from "../../durable/common/limits.ts";
-import { type ReportLoss, returnedAskErrors } from "../../durable/host/loaded_actors.ts";
-import { needsReceipt } from "../../durable/host/receipts.ts";
-import { STUCK_MS } from "../../durable/host/stuck_waits.ts";
+import { OwnerLostError } from "../../keyed/errors.ts";
+import { TRY_SEND_BUFFER_MS } from "../../keyed/limits.ts";
+import { type ReportLoss, returnedAskErrors } from "../../keyed/actors/loaded_actors.ts";
+import { needsReceipt } from "../../durable/repair/receipts.ts";
+import { STUCK_MS } from "../../keyed/actors/stuck_waits.ts";
 import { REPAIR_ID_PREFIX } from "../../store/receipt_ids.ts";
 import type { LossReason } from "./lost_tells.ts";
 import type { LocalShard } from "../placement/own_shards.ts";

@@ -1,5 +1,5 @@
 /**
- * Recognizes a repair that was resent; see `host/receipts.ts`. A repeat joins an attempt that is still open, and
+ * Recognizes a repair that was resent; see `durable/repair/receipts.ts`. A repeat joins an attempt that is still open, and
  * otherwise looks for the receipt. Meanwhile later requests for its entity wait, so that they do not overtake it.
  * @module
  */
@@ -10,8 +10,8 @@ import { ignore } from "../../base/waiting/ignore.ts";
 import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
 import type { RemoteAskOptions } from "../../actor/runtime/sending/ask.ts";
 import { notStoredError } from "../../durable/actor/turn/turn_errors.ts";
-import { mailboxClosedError } from "../../durable/host/loaded_actors.ts";
-import type { ReadReceipt, Receipt } from "../../durable/host/receipts.ts";
+import { mailboxClosedError } from "../../keyed/actors/loaded_actors.ts";
+import type { ReadReceipt, Receipt } from "../../durable/repair/receipts.ts";
 import { isRequestId } from "../../store/receipt_ids.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 

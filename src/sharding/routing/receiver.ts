@@ -9,7 +9,7 @@
 import { SystemClosedError } from "../../actor/errors/errors.ts";
 import { reportToOwnSystem } from "../../actor/runtime/sending/delivery.ts";
 import type { IncomingCall } from "../../actor/peers.ts";
-import { mailboxClosedError, returnedAskErrors } from "../../durable/host/loaded_actors.ts";
+import { mailboxClosedError, returnedAskErrors } from "../../keyed/actors/loaded_actors.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import { asJsonResponse } from "./json_callers.ts";
 import { isOwnedElsewhere, type LocalShard, type OwnedElsewhere, type OwnShards } from "../placement/own_shards.ts";

@@ -12,7 +12,7 @@ import type { ClockTimer } from "../../base/clock.ts";
 import { addNew } from "../../base/data/add_new.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { MessageError } from "../../actor/errors/message_errors.ts";
-import { LEASE_MS } from "../../durable/common/limits.ts";
+import { LEASE_MS } from "../../keyed/limits.ts";
 import { CLAIM_RETRY_MS, IN_FLIGHT_WAIT_MS } from "../limits.ts";
 import type { OwnedElsewhere, OwnShards } from "../placement/own_shards.ts";
 import { ownershipRequest } from "../protocol/owns_requests.ts";

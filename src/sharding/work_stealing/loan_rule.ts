@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { ShardLoad } from "../../durable/host/features.ts";
+import type { ShardLoad } from "../../durable/shard/features.ts";
 import { LOAN_POLL_MS, LOAN_WAIT } from "../limits.ts";
 
 /**

@@ -17,8 +17,8 @@
 import type { Clock, ClockTimer } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { warnOnce } from "../../base/log.ts";
-import { LEASE_MS } from "../../durable/common/limits.ts";
-import type { JobLoan, PermitUse, ShardLoad } from "../../durable/host/features.ts";
+import { LEASE_MS } from "../../keyed/limits.ts";
+import type { JobLoan, PermitUse, ShardLoad } from "../../durable/shard/features.ts";
 import { LOAN_ARRIVAL_MS, LOAN_OFFER_RESEND_MS, LOAN_OFFERS_MAX, LOAN_POLL_MS } from "../limits.ts";
 import { shardsToLend, shardToLendJobFrom } from "./loan_rule.ts";
 import { loanOffer, loanRequest } from "../protocol/owns_requests.ts";

@@ -5,7 +5,7 @@
 
 import { SortedSet } from "../../base/data/sorted_set.ts";
 import type { ActorWrites } from "../batch.ts";
-import { compareText } from "../key_range.ts";
+import { compareText } from "../../keyed/key_range.ts";
 import type { CollectionRow, Span, StoredCollection } from "../rows.ts";
 
 interface CollectionRows {

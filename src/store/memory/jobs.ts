@@ -18,7 +18,7 @@ import {
   LENDERS,
   type StoredJob,
 } from "../jobs.ts";
-import { compareText } from "../key_range.ts";
+import { compareText } from "../../keyed/key_range.ts";
 import { AFTER_ALL_KEYS, encodeNumber, encodePart, NUMBER_LENGTH } from "../row_keys.ts";
 import { keyOf, kindOf } from "../turn.ts";
 

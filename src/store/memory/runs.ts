@@ -3,7 +3,7 @@
  * @module
  */
 
-import { compareText } from "../key_range.ts";
+import { compareText } from "../../keyed/key_range.ts";
 import {
   compareRuns,
   type FoundRun,

@@ -4,10 +4,10 @@
  */
 
 import { partitionPoint } from "../../base/data/partition_point.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../durable/common/limits.ts";
+import { PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
 import type { ActorWrites, Batch, PositionedEvent } from "../batch.ts";
 import type { CensusRequest, JobCensus, JobHead, JobRead, JobState, LenderField } from "../jobs.ts";
-import { compareText, keysIn } from "../key_range.ts";
+import { compareText, keysIn } from "../../keyed/key_range.ts";
 import type { CollectionRow, Span, StoredCollection } from "../rows.ts";
 import {
   type FoundRun,

@@ -4,9 +4,9 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import { LEASE_MS } from "../../durable/common/limits.ts";
+import { LEASE_MS } from "../../keyed/limits.ts";
 import type { Batch } from "../batch.ts";
-import { compareText, keysIn } from "../key_range.ts";
+import { compareText, keysIn } from "../../keyed/key_range.ts";
 import type { FoundRun, RunRange, RunRow, RunTally, UndoneRange } from "../runs.ts";
 import type { Lease, OwnedShard, SharedShard, SharedStore, TakeConditions, TakeResult } from "../shared_store.ts";
 import {

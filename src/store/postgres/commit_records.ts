@@ -8,7 +8,7 @@
  */
 
 import { ignore } from "../../base/waiting/ignore.ts";
-import { STEP_IDEMPOTENCY_RETENTION_MS } from "../../durable/common/limits.ts";
+import { STEP_IDEMPOTENCY_RETENTION_MS } from "../../keyed/limits.ts";
 import {
   type CommitRecordRows,
   type CommitRecords,

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { EveryField } from "../../durable/common/optional.ts";
+import type { EveryField } from "../../keyed/optional.ts";
 import type { Claim } from "../store.ts";
 import type { ReadFields } from "./schema/reads.ts";
 import type { RequestBatcher } from "./requests.ts";

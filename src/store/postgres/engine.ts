@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import { StoreError } from "../../durable/common/errors.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import type { FoundRun, RunRange, RunRow, RunTally, UndoneRange } from "../runs.ts";
 import type { Lease, OwnedShard, ShardName, SharedShard, SharedStore } from "../shared_store.ts";
 import type { Claim, CodeVersionRow, Commit, FirstState, KeyRange, StoredProjection } from "../store.ts";

@@ -4,7 +4,7 @@
  */
 
 import { ignore } from "../../base/waiting/ignore.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../durable/common/limits.ts";
+import { PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
 import { ExportWriter, IS_ACTOR_COLLECTION } from "../export_writer.ts";
 import { INBOX_KIND } from "../inbox.ts";
 import { afterPrefix, entityIdOf, kindOf } from "../turn.ts";

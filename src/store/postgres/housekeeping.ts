@@ -5,7 +5,7 @@
 
 import { systemClock } from "../../base/clock.ts";
 import { sleep } from "../../base/waiting/delay.ts";
-import { PAGE_ROWS } from "../../durable/common/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
 import { compactActors, type CompactOptions, type SnapshotStore } from "../compaction.ts";
 import { type IdempotencyTable, purgeRecordsOfEndedSteps } from "../ended_steps.ts";
 import { arrayOf } from "./arrays.ts";

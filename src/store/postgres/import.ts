@@ -4,8 +4,8 @@
  */
 
 import { ignore } from "../../base/waiting/ignore.ts";
-import { StoreError } from "../../durable/common/errors.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../durable/common/limits.ts";
+import { StoreError } from "../../keyed/errors.ts";
+import { PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
 import { newLineReader } from "../exported_lines.ts";
 import type { IncomingRow } from "../incoming_rows.ts";
 import { readImport } from "../import_source.ts";

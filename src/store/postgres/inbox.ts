@@ -3,7 +3,7 @@
  * @module
  */
 
-import { PAGE_LENGTH } from "../../durable/common/limits.ts";
+import { PAGE_LENGTH } from "../../keyed/limits.ts";
 import { type Inbox, INBOX_KIND, type InboxHead, type InboxPage, type InboxRequest, type InboxRow } from "../inbox.ts";
 import { INBOX_OTHER_KINDS_MAX } from "../limits.ts";
 import { entityIdOf, kindOf } from "../turn.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { StoreError, StoreErrorReason } from "../../durable/common/errors.ts";
+import type { StoreError, StoreErrorReason } from "../../keyed/errors.ts";
 import { EVENT_IDS_PER_TURN } from "../limits.ts";
 import { arrayOf } from "./arrays.ts";
 import type { PostgresRow } from "./client.ts";

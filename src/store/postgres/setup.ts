@@ -6,10 +6,10 @@
 import type { Clock } from "../../base/clock.ts";
 import { warn } from "../../base/log.ts";
 import { sleep } from "../../base/waiting/delay.ts";
-import { StoreError } from "../../durable/common/errors.ts";
-import { HEARTBEAT_MS, LEASE_MS } from "../../durable/common/limits.ts";
+import { StoreError } from "../../keyed/errors.ts";
+import { HEARTBEAT_MS, LEASE_MS } from "../../keyed/limits.ts";
 import { SHARDS } from "../limits.ts";
-import { SHARD_HASH } from "../shard_of.ts";
+import { SHARD_HASH } from "../../keyed/shard_of.ts";
 import type { StatementRunner } from "./statement_runner.ts";
 import { createSchemaSql, migrationFrom, type PostgresTablesOptions } from "./schema/script.ts";
 import { INSUFFICIENT_PRIVILEGE, LOCK_TIMEOUT, type StatementFault, storeError } from "./store_error.ts";

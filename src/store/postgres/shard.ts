@@ -3,8 +3,8 @@
  * @module
  */
 
-import { StoreError } from "../../durable/common/errors.ts";
-import { PAGE_ROWS } from "../../durable/common/limits.ts";
+import { StoreError } from "../../keyed/errors.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
 import type { Batch, PositionedEvent } from "../batch.ts";
 import type { CensusRequest, JobCensus, JobHead, JobRead, JobState, LenderField } from "../jobs.ts";
 import { type CollectionRow, rowsWithin, type Span, type StoredCollection } from "../rows.ts";

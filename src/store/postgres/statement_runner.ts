@@ -8,7 +8,7 @@ import type { Clock } from "../../base/clock.ts";
 import { Reports } from "../../actor/runtime/reporting/reports.ts";
 import { Delay } from "../../base/waiting/delay.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
-import { StoreError, type StoreErrorReason } from "../../durable/common/errors.ts";
+import { StoreError, type StoreErrorReason } from "../../keyed/errors.ts";
 import type { AnyPostgresClient, Parameter, PostgresRow } from "./client.ts";
 import { ReadLimiter, UploadTimeouts } from "./link_speed.ts";
 import { OutageMonitor } from "./outage_monitor.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { PAGE_ROWS } from "../../durable/common/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
 import { PURGE_BATCH_BYTES_MAX } from "../limits.ts";
 import { columnsOf, type ListName } from "./schema/commit_function.ts";
 import { BACKEND_PID, DURABLE_COMMIT_SQL, LEASE_INTERVAL, START_TIME, TIMELINE } from "./schema/sql.ts";

@@ -3,11 +3,11 @@
  * @module
  */
 
-import { StoreError } from "../../durable/common/errors.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import { type Compaction, compactionResultOf, type CompactOptions } from "../compaction.ts";
 import type { Backend, ProgressOptions, Store } from "../store.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
-import { KNOWN_OPTIONS } from "../../durable/common/known_options.ts";
+import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import type { PgPool, PostgresJsClient } from "./client.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { exportStream } from "./export.ts";

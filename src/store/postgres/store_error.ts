@@ -3,8 +3,8 @@
  * @module
  */
 
-import { withCode } from "../../durable/common/error_codes.ts";
-import { StoreError, type StoreErrorReason } from "../../durable/common/errors.ts";
+import { withCode } from "../../keyed/error_codes.ts";
+import { StoreError, type StoreErrorReason } from "../../keyed/errors.ts";
 import { IMPORT_ACTOR_EXISTS, IMPORT_LINE_INVALID, IMPORT_STORE_IN_USE } from "./schema/import_function.ts";
 import { UPGRADE_STORE_IN_USE } from "./schema/upgrade.ts";
 import { remedyForConnection, remedyForTimeout } from "./settings.ts";

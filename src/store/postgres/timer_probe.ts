@@ -3,7 +3,7 @@
  * @module
  */
 
-import { codeOf } from "../../durable/common/error_codes.ts";
+import { codeOf } from "../../keyed/error_codes.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { faultOf } from "./store_error.ts";
 import { shardIdOf } from "./schema/tables.ts";

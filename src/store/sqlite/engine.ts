@@ -4,7 +4,7 @@
  */
 
 import { ignore } from "../../base/waiting/ignore.ts";
-import { PAGE_ROWS } from "../../durable/common/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
 import type { Batch, PositionedEvent } from "../batch.ts";
 import type { SnapshotStore } from "../compaction.ts";
 import { type IdempotencyTable, purgeRecordsOfEndedSteps } from "../ended_steps.ts";

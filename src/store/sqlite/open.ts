@@ -3,7 +3,7 @@
  * @module
  */
 
-import { StoreError } from "../../durable/common/errors.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import { ADD_CHAIN_LINK, HEAD_BYTES } from "./chain.ts";
 import { APPLICATION_ID, FORMAT_VERSION, FORMATS, migrationFrom, objectsOf, RESTORE_POINTER_MAP } from "./formats.ts";
 import type { RawDatabaseFile } from "./raw_file.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { StoreError } from "../../durable/common/errors.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import { platformFiles } from "./platform.ts";
 
 const PATHS = Symbol.for("@cinema/cinema open SQLite files");

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { PAGE_ROWS } from "../../durable/common/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
 import { censusSql, JOB_COLUMNS, JOB_FIELDS } from "../job_sql.ts";
 import { PURGE_BATCH_BYTES_MAX } from "../limits.ts";
 import { STATUSES } from "../runs.ts";

@@ -5,11 +5,11 @@
 
 import { unixMs } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import { StoreError } from "../../durable/common/errors.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import { compactActors, type Compaction, compactionResultOf, type CompactOptions } from "../compaction.ts";
 import type { Backend, ProgressOptions, Store } from "../store.ts";
 import { refuseMisplaced, refuseUnknown } from "../../base/options/check_options.ts";
-import { KNOWN_OPTIONS } from "../../durable/common/known_options.ts";
+import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import { SqliteEngine } from "./engine.ts";
 import { RawDatabaseFile } from "./raw_file.ts";
 import { openFile } from "./open.ts";

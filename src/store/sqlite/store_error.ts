@@ -4,7 +4,7 @@
  */
 
 import { textOf } from "../../base/data/error_text.ts";
-import { StoreError, type StoreErrorReason } from "../../durable/common/errors.ts";
+import { StoreError, type StoreErrorReason } from "../../keyed/errors.ts";
 import { failureOf } from "./requests.ts";
 import {
   primaryCode,

@@ -9,8 +9,8 @@ import { warnedOf, warnOnce } from "../../base/log.ts";
 import { checkArray } from "../../values/array_fields.ts";
 import { MAP } from "../../values/built_ins.ts";
 import { typeOfValue } from "../../values/classes.ts";
-import { type Path, pathText } from "./paths.ts";
-import { isFields } from "./storable.ts";
+import { type Path, pathText } from "../../keyed/value/paths.ts";
+import { isFields } from "../../keyed/value/storable.ts";
 
 /** Tests whether a getter is recreated when its object is loaded, in which case it needs no warning. */
 export type IsRestored = (parent: object, name: string) => boolean;

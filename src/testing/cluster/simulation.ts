@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Store, StoreError } from "../../durable/spi.ts";
+import { type Store, StoreError } from "../../entities/spi.ts";
 import { checkNumber, type Clock, type Random, refuseText, refuseUnknown } from "../../actor/spi.ts";
 import { distantStore, SeededRandom } from "../spi.ts";
 import type { Transport } from "../../../remote/transport/transport.ts";

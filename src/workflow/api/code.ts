@@ -5,8 +5,8 @@
 
 import type { Rejection } from "../../actor/errors/errors.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../../actor/message.ts";
-import type { Entity, JsonSafe, Workflow } from "../../durable/common/kind.ts";
-import type { EntityRef } from "../../durable/host/entity_ref.ts";
+import type { Entity, JsonSafe, Workflow } from "../../keyed/kind.ts";
+import type { EntityRef } from "../../keyed/entity_ref.ts";
 import type { Database } from "./database.ts";
 
 /**

@@ -4,7 +4,7 @@
  */
 
 import type { AnyMessage } from "../../actor/message.ts";
-import { declared } from "../../durable/common/declarations.ts";
+import { declared } from "../../keyed/declarations.ts";
 import {
   checkKindName,
   isWorkflow,
@@ -12,9 +12,9 @@ import {
   type Kind,
   type MessagesCheck,
   type Workflow,
-} from "../../durable/common/kind.ts";
+} from "../../keyed/kind.ts";
 import { type KnownOptions, refuseMisplaced, refuseUnknown } from "../../base/options/check_options.ts";
-import { KNOWN_OPTIONS } from "../../durable/common/known_options.ts";
+import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import type { WorkflowContext } from "./code.ts";
 
 /**

@@ -3,10 +3,10 @@
  * @module
  */
 
-import type { EveryField } from "../../durable/common/optional.ts";
+import type { EveryField } from "../../keyed/optional.ts";
 import { checkNumber } from "../../base/options/check_number.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
-import { KNOWN_OPTIONS } from "../../durable/common/known_options.ts";
+import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import type { StepContext, StepOptions } from "./code.ts";
 
 /**

@@ -12,8 +12,8 @@ import { Semaphore, type SemaphoreWaiter } from "../../base/waiting/semaphore.ts
 import { MailboxFullError } from "../../actor/errors/message_errors.ts";
 import { overloadError } from "../../durable/actor/messages/overload.ts";
 import type { LoadShedder } from "../../durable/actor/load_shedder.ts";
-import { LARGE_LENGTH } from "../../durable/common/limits.ts";
-import { exceedsMemoryLimit } from "../../durable/host/memory_pressure.ts";
+import { LARGE_LENGTH } from "../../keyed/limits.ts";
+import { exceedsMemoryLimit } from "../../durable/memory/memory_pressure.ts";
 import { CALLS_BURST_MS, LARGE_CALL_LIMITS, WAITING_CALL_LIMITS, WORKFLOW_CALLS_MAX } from "../limits.ts";
 
 export interface WorkflowCall extends SendOptions {

@@ -5,7 +5,7 @@
 
 import { textOf } from "../../base/data/error_text.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import { advisoryWarnings, type DurableEvent } from "../../durable/common/events.ts";
+import { advisoryWarnings, type DurableEvent } from "../../keyed/events.ts";
 import { entityIdOf, keyOf, kindOf } from "../../store/turn.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import { refuseFork } from "../history/fork.ts";

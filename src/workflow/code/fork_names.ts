@@ -3,7 +3,7 @@
  * @module
  */
 
-import { optional } from "../../durable/common/optional.ts";
+import { optional } from "../../keyed/optional.ts";
 import { decodeValue, isEqual } from "../../store/value/workflow_values.ts";
 import { type Command, type JoinedStart, type OutgoingCommand, targetOf } from "../history/commands.ts";
 import { labelOf } from "../history/names.ts";

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { VALUE_LENGTH_MAX } from "../../durable/common/limits.ts";
-import { uncheckedText } from "../../store/value/storable.ts";
+import { VALUE_LENGTH_MAX } from "../../keyed/limits.ts";
+import { uncheckedText } from "../../keyed/value/storable.ts";
 import { HeldError } from "../api/errors.ts";
 import { type Entry, lengthOfEntry } from "../history/commands.ts";
 import { LOAN_ENTRIES_LENGTH_MAX } from "../limits.ts";

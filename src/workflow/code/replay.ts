@@ -6,7 +6,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { AnyMessage } from "../../actor/message.ts";
-import { VALUE_LENGTH_MAX } from "../../durable/common/limits.ts";
+import { VALUE_LENGTH_MAX } from "../../keyed/limits.ts";
 import { decodeValue, encodeValue, isEqual } from "../../store/value/workflow_values.ts";
 import { causesOf, HeldError, MismatchError } from "../api/errors.ts";
 import type { StepDefaults } from "../api/step_defaults.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import { codeOf } from "../../durable/common/error_codes.ts";
-import { optional } from "../../durable/common/optional.ts";
+import { codeOf } from "../../keyed/error_codes.ts";
+import { optional } from "../../keyed/optional.ts";
 import { decodeValue } from "../../store/value/workflow_values.ts";
 import { HeldError } from "../api/errors.ts";
 import { type Command, undoIdOf } from "../history/commands.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { ErrorCode } from "../../durable/common/error_codes.ts";
-import { PAGE_LENGTH } from "../../durable/common/limits.ts";
+import type { ErrorCode } from "../../keyed/error_codes.ts";
+import { PAGE_LENGTH } from "../../keyed/limits.ts";
 import { entityIdOf } from "../../store/turn.ts";
 import type { StoredRejection } from "./refusal.ts";
 import type { DurableAddress } from "./watcher.ts";

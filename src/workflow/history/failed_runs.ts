@@ -4,7 +4,7 @@
  * @module
  */
 
-import { optional } from "../../durable/common/optional.ts";
+import { optional } from "../../keyed/optional.ts";
 import { FAILED_RUN_LIMITS } from "../limits.ts";
 import type { FailedRun } from "./history.ts";
 import { causeOfEnd, type HistoryView, isDropped, outcomeOf } from "./lifecycle.ts";

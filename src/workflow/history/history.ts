@@ -5,11 +5,11 @@
  */
 
 import type { AnyMessage } from "../../actor/message.ts";
-import type { ErrorCode } from "../../durable/common/error_codes.ts";
-import { optional } from "../../durable/common/optional.ts";
-import type { JobLoan } from "../../durable/host/features.ts";
+import type { ErrorCode } from "../../keyed/error_codes.ts";
+import { optional } from "../../keyed/optional.ts";
+import type { JobLoan } from "../../durable/shard/features.ts";
 import type { JobRow } from "../../store/jobs.ts";
-import { uncheckedText } from "../../store/value/storable.ts";
+import { uncheckedText } from "../../keyed/value/storable.ts";
 import { type Backoffs, setBackoff } from "./backoffs.ts";
 import {
   type ChildOutcome,

@@ -5,7 +5,7 @@
 
 import { Rejection } from "../../actor/errors/errors.ts";
 import type { AnyMessage } from "../../actor/message.ts";
-import { withCode } from "../../durable/common/error_codes.ts";
+import { withCode } from "../../keyed/error_codes.ts";
 import { isEqual } from "../../store/value/workflow_values.ts";
 import { INBOX_MAX } from "../limits.ts";
 import type { Selector } from "./commands.ts";

@@ -5,7 +5,7 @@
  */
 
 import { ignore } from "../../base/waiting/ignore.ts";
-import { encode } from "../../store/value/storable.ts";
+import { encode } from "../../keyed/value/storable.ts";
 import { HeldError } from "../api/errors.ts";
 import { SHOWN_LENGTH_MAX, TAG_NAME_LENGTH_MAX, TAG_VALUE_LENGTH_MAX, TAGS_MAX } from "../limits.ts";
 

@@ -21,8 +21,8 @@
  */
 
 import type { EventOf } from "../../durable/actor/durable_actor.ts";
-import type { ErrorCode } from "../../durable/common/error_codes.ts";
-import type { EveryField } from "../../durable/common/optional.ts";
+import type { ErrorCode } from "../../keyed/error_codes.ts";
+import type { EveryField } from "../../keyed/optional.ts";
 import { countBackoffs, earliestBackoff } from "./backoffs.ts";
 import type { StepResult } from "./commands.ts";
 import type { CommandSource, EarlyCancel, History, Hold, QueueState, WorkState } from "./history.ts";

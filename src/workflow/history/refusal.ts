@@ -10,16 +10,16 @@ import { isError } from "../../values/errors.ts";
 import { asJson } from "../../values/fallbacks.ts";
 import { carriedError } from "../../values/thrown.ts";
 import { trimmedError, trimmingRequests } from "../../values/trimmed_errors.ts";
-import type { ErrorCode } from "../../durable/common/error_codes.ts";
-import { RESULT_LENGTH_MAX } from "../../durable/common/limits.ts";
+import type { ErrorCode } from "../../keyed/error_codes.ts";
+import { RESULT_LENGTH_MAX } from "../../keyed/limits.ts";
 import {
   type ClassOfRejection,
   classOfRejection,
   isKnownClass,
   membersOf,
   restoreRejection,
-} from "../../store/value/rejections.ts";
-import { decode, uncheckedText } from "../../store/value/storable.ts";
+} from "../../keyed/value/rejections.ts";
+import { decode, uncheckedText } from "../../keyed/value/storable.ts";
 import { decodeValue, encodeValue, LOSSLESS_ERROR_ENCODING } from "../../store/value/workflow_values.ts";
 import {
   AgainError,

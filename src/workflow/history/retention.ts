@@ -5,7 +5,7 @@
 
 import { CinemaError } from "../../actor/errors/errors.ts";
 import { refuseText } from "../../base/options/check_number.ts";
-import { IDEMPOTENCY_RETENTION_MS } from "../../durable/common/limits.ts";
+import { IDEMPOTENCY_RETENTION_MS } from "../../keyed/limits.ts";
 import type { IdempotencyRecord } from "../../store/turn.ts";
 import { CLOCK_SKEW_MS, KEEP_MIN_MS } from "../limits.ts";
 import { type HistoryView, phaseOf, willBeUndone } from "./lifecycle.ts";

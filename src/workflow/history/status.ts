@@ -4,8 +4,8 @@
  * @module
  */
 
-import { optional } from "../../durable/common/optional.ts";
-import { decode } from "../../store/value/storable.ts";
+import { optional } from "../../keyed/optional.ts";
+import { decode } from "../../keyed/value/storable.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Hold } from "./history.ts";
 import { cancelReasonOf, isPaused, isTerminated, type Lifecycle, outcomeOf, phaseOf } from "./lifecycle.ts";

@@ -5,7 +5,7 @@
 
 import { warnOnce } from "../../base/log.ts";
 import type { AnyMessage } from "../../actor/message.ts";
-import { checkKey } from "../../durable/common/kind.ts";
+import { checkKey } from "../../keyed/kind.ts";
 import type { WorkflowCode } from "../api/code.ts";
 import { HeldError } from "../api/errors.ts";
 import type { WorkflowOptions } from "../api/kind.ts";

@@ -4,10 +4,10 @@
  */
 
 import type { Message } from "../../actor/message.ts";
-import { ActorHeldError } from "../../durable/common/errors.ts";
-import { PAGE_ROWS } from "../../durable/common/limits.ts";
-import { BackfillScans } from "../../durable/host/backfill_scans.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import { ActorHeldError } from "../../keyed/errors.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
+import { BackfillScans } from "../../durable/index/backfill_scans.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import { entityIdOf } from "../../store/turn.ts";
 
 const INDEX_REQUEST: IndexRequest = { type: "index" };

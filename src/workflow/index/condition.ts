@@ -5,7 +5,7 @@
  */
 
 import { Rejection } from "../../actor/errors/errors.ts";
-import { withCode } from "../../durable/common/error_codes.ts";
+import { withCode } from "../../keyed/error_codes.ts";
 import { NO_TAGS } from "../../store/runs.ts";
 import type { HistoryView } from "../history/lifecycle.ts";
 import { type ErrorSearch, findError, hasFailedSince } from "./error_search.ts";

@@ -6,7 +6,7 @@
 import { causeOf } from "../../base/data/error_cause.ts";
 import { keepStart } from "../../base/data/short_text.ts";
 import { textHash } from "../../durable/actor/messages/turn_result.ts";
-import { RUN_ERROR_LENGTH_MAX } from "../../durable/common/limits.ts";
+import { RUN_ERROR_LENGTH_MAX } from "../../keyed/limits.ts";
 import type { ListedWorkflow } from "./list.ts";
 import { listedErrorOf } from "./run_row.ts";
 

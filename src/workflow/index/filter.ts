@@ -5,8 +5,8 @@
  */
 
 import { isRecord } from "../../base/data/is_record.ts";
-import { fromBase64Url, toBase64Url } from "../../durable/common/base64url.ts";
-import { shown } from "../../durable/common/kind.ts";
+import { fromBase64Url, toBase64Url } from "../../base/data/base64url.ts";
+import { shown } from "../../keyed/kind.ts";
 import { type FoundRun, type RunPosition, type RunRow, STATUSES } from "../../store/runs.ts";
 import { entityIdOf, keyOf } from "../../store/turn.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";

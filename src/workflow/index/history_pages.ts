@@ -4,7 +4,7 @@
  */
 
 import { checkNumber } from "../../base/options/check_number.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../durable/common/limits.ts";
+import { PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
 import { decodeValue } from "../../store/value/workflow_values.ts";
 import type { HistoryEntry, HistoryError, HistoryOptions, WorkflowHistory } from "../api/history.ts";
 import {

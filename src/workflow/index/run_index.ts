@@ -6,8 +6,8 @@
 
 import type { ClockTimer } from "../../base/clock.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
-import { RETRY } from "../../durable/common/limits.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import { RETRY } from "../../keyed/limits.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import type { ListedRun, RunChange } from "../../store/runs.ts";
 import { isLastPage } from "../../store/store.ts";
 import { keyOf } from "../../store/turn.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import { RUN_ERROR_LENGTH_MAX } from "../../durable/common/limits.ts";
-import { optional } from "../../durable/common/optional.ts";
+import { RUN_ERROR_LENGTH_MAX } from "../../keyed/limits.ts";
+import { optional } from "../../keyed/optional.ts";
 import { type FoundRun, isEnded, NO_TAGS, type RunChange, type RunRow, UNFINISHED_STATUSES } from "../../store/runs.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Hold } from "../history/history.ts";

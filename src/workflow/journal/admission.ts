@@ -7,7 +7,7 @@
 import { Rejection } from "../../actor/errors/errors.ts";
 import { checkNumber } from "../../base/options/check_number.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import { withCode } from "../../durable/common/error_codes.ts";
+import { withCode } from "../../keyed/error_codes.ts";
 import { type Grant, type Judgement, shortIdOf } from "../queue/messages.ts";
 import { type Limits, limitsOf, type QueueOptions } from "../queue/options.ts";
 import { compareVersions, isAdmitted, type JobRow } from "../../store/jobs.ts";

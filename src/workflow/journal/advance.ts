@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hasTags, uncheckedText } from "../../store/value/storable.ts";
+import { hasTags, uncheckedText } from "../../keyed/value/storable.ts";
 import type { Entry, LateCall, Settlement } from "../history/commands.ts";
 import type { Labels } from "../history/labels.ts";
 import { endingFlagsOf, type HistoryView, isClosed, outcomeOf } from "../history/lifecycle.ts";

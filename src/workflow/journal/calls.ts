@@ -9,7 +9,7 @@
  */
 
 import { entityIdOf } from "../../store/turn.ts";
-import { decode } from "../../store/value/storable.ts";
+import { decode } from "../../keyed/value/storable.ts";
 import { type Entry, lengthOfOutcome, type OutgoingCommand, pageEnd, type Settlement } from "../history/commands.ts";
 import { beforeNextMessage, overdueWaits } from "../history/inbox.ts";
 import { childStopModeOf, childStopReasonOf, type HistoryView, phaseOf, runTimeOf } from "../history/lifecycle.ts";

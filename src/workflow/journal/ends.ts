@@ -5,7 +5,7 @@
  */
 
 import { Rejection } from "../../actor/errors/errors.ts";
-import { RETRY } from "../../durable/common/limits.ts";
+import { RETRY } from "../../keyed/limits.ts";
 import { isUnderWay, phaseOf } from "../history/lifecycle.ts";
 import { retentionMsOf, tombstoneOf } from "../history/retention.ts";
 import { interruptedIdempotencyRecords } from "../history/step_idempotency.ts";

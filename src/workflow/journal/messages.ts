@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { EveryField } from "../../durable/common/optional.ts";
-import { IDEMPOTENCY_RETENTION_MS } from "../../durable/common/limits.ts";
+import type { EveryField } from "../../keyed/optional.ts";
+import { IDEMPOTENCY_RETENTION_MS } from "../../keyed/limits.ts";
 import { isPoll, type TicketReply } from "../history/commands.ts";
 import { envelopeOf, type InboxEnvelope, messageRejection, nextMatch } from "../history/inbox.ts";
 import {

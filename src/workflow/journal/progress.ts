@@ -3,7 +3,7 @@
  * @module
  */
 
-import { uncheckedText } from "../../store/value/storable.ts";
+import { uncheckedText } from "../../keyed/value/storable.ts";
 import { lengthOfEntry, pageEnd } from "../history/commands.ts";
 import { nextExpiredWaits } from "../history/inbox.ts";
 import { hasCodeEnded, type HistoryView, holdOf, mayRunCode, wakeAt } from "../history/lifecycle.ts";

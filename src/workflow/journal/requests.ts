@@ -5,8 +5,8 @@
  */
 
 import type { AnyMessage, Message } from "../../actor/message.ts";
-import type { JobLoan } from "../../durable/host/features.ts";
-import type { ReceiptIds } from "../../durable/host/receipts.ts";
+import type { JobLoan } from "../../durable/shard/features.ts";
+import type { ReceiptIds } from "../../durable/repair/receipts.ts";
 import type { StartByActor } from "../../durable/actor/turn/turn_context.ts";
 import type { IdempotencyRecordId } from "../../store/turn.ts";
 import type { Entry, JoinedStart, LateCall, Settlement, StepResult, TicketReply } from "../history/commands.ts";

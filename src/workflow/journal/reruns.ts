@@ -6,8 +6,8 @@
 
 import { Rejection } from "../../actor/errors/errors.ts";
 import type { AnyMessage } from "../../actor/message.ts";
-import { withCode } from "../../durable/common/error_codes.ts";
-import { NoRoom } from "../../durable/common/errors.ts";
+import { withCode } from "../../keyed/error_codes.ts";
+import { NoRoom } from "../../keyed/errors.ts";
 import { decodeValue, encodeValue } from "../../store/value/workflow_values.ts";
 import { failedRunOf, receivedMessagesOf, retainedFailedRuns } from "../history/failed_runs.ts";
 import type { PendingStart } from "../history/history.ts";

@@ -11,8 +11,8 @@
 
 import { type AnyDurable, persistImmutable, stateOf } from "../../durable/actor/durable_actor.ts";
 import type { TurnContext } from "../../durable/actor/turn/turn_context.ts";
-import type { DurableEvent } from "../../durable/common/events.ts";
-import type { JobLoan } from "../../durable/host/features.ts";
+import type { DurableEvent } from "../../keyed/events.ts";
+import type { JobLoan } from "../../durable/shard/features.ts";
 import type { JobChange } from "../queue/messages.ts";
 import type { RunChange } from "../../store/runs.ts";
 import { OUTPUT_KIND } from "../../store/turn.ts";

@@ -3,9 +3,9 @@
  * @module
  */
 
-import { deliveryFailed } from "../../durable/host/delivery_retries.ts";
+import { deliveryFailed } from "../../durable/delivery/delivery_retries.ts";
 import { entityIdOf } from "../../store/turn.ts";
-import { decode } from "../../store/value/storable.ts";
+import { decode } from "../../keyed/value/storable.ts";
 import type { Entry } from "../history/commands.ts";
 import { envelopeOf, type Inbox, type InboxEnvelope, selectorMatches } from "../history/inbox.ts";
 import { hasNextRun, type HistoryView, phaseOf } from "../history/lifecycle.ts";

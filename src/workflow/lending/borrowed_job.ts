@@ -8,9 +8,9 @@ import { backoffMs } from "../../base/waiting/backoff.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { ActorFailedError, MessageError, MessageRefusedError } from "../../actor/errors/message_errors.ts";
 import type { AnyMessage } from "../../actor/message.ts";
-import { Delivery } from "../../durable/actor/messages/delivery.ts";
-import { DELIVERY_TIMEOUT_MS, IDEMPOTENCY_RETENTION_MS } from "../../durable/common/limits.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import { Delivery } from "../../keyed/delivery.ts";
+import { DELIVERY_TIMEOUT_MS, IDEMPOTENCY_RETENTION_MS } from "../../keyed/limits.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import type { FromBorrower } from "../journal/requests.ts";
 import { LOAN_RESEND, LOAN_VISITS } from "../limits.ts";
 

@@ -18,7 +18,7 @@
  * @module
  */
 
-import type { JobLoan } from "../../durable/host/features.ts";
+import type { JobLoan } from "../../durable/shard/features.ts";
 import { newClaimId } from "../../store/store.ts";
 import { LOAN_INVITATIONS_MAX } from "../limits.ts";
 import type { WorkflowOperation } from "../run/operations.ts";

@@ -5,8 +5,8 @@
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import { DELIVERY_TIMEOUT_MS } from "../../durable/common/limits.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import { DELIVERY_TIMEOUT_MS } from "../../keyed/limits.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import { entityIdOf } from "../../store/turn.ts";
 import { OUTPUTS } from "./actor.ts";
 

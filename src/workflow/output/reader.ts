@@ -10,7 +10,7 @@ import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Delay, waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { EventOf } from "../../durable/actor/durable_actor.ts";
-import { FOLLOW_RENEW_MS, FOLLOW_RETRY } from "../../durable/common/limits.ts";
+import { FOLLOW_RENEW_MS, FOLLOW_RETRY } from "../../keyed/limits.ts";
 import { decodeCursor, encodeCursor, NO_EVENT } from "../../durable/feed/cursor.ts";
 import type { FeedReaders, FeedSubscription } from "../../durable/feed/feed_subscriptions.ts";
 import { type Followed, followStream } from "../../durable/feed/stream.ts";

@@ -6,10 +6,10 @@
 import type { Clock } from "../../base/clock.ts";
 import { CinemaError } from "../../actor/errors/errors.ts";
 import { MessageError } from "../../actor/errors/message_errors.ts";
-import { withCode } from "../../durable/common/error_codes.ts";
-import { ActorHeldError } from "../../durable/common/errors.ts";
-import { FOLLOW_RENEW_MS } from "../../durable/common/limits.ts";
-import type { OperationRoutes } from "../../durable/host/routes.ts";
+import { withCode } from "../../keyed/error_codes.ts";
+import { ActorHeldError } from "../../keyed/errors.ts";
+import { FOLLOW_RENEW_MS } from "../../keyed/limits.ts";
+import type { OperationRoutes } from "../../keyed/routes.ts";
 import { entityIdOf, kindOf } from "../../store/turn.ts";
 import type { StepResult } from "../history/commands.ts";
 import { type IdentifyOutput, OUTPUTS } from "./actor.ts";

@@ -13,7 +13,7 @@
 import type { ClockTimer } from "../../base/clock.ts";
 import { queueInRootContext } from "../../base/platform/root_context.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import type { JobHead, StoredJob } from "../../store/jobs.ts";
 import { audit, type BoardSource, load, readHolders, sweep } from "./board_reader.ts";
 import { BusyPolicy, type BusyRule } from "./busy_policy.ts";

@@ -4,8 +4,8 @@
  */
 
 import { queueInRootContext } from "../../base/platform/root_context.ts";
-import { DELIVERY_TIMEOUT_MS } from "../../durable/common/limits.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import { DELIVERY_TIMEOUT_MS } from "../../keyed/limits.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import { entityIdOf } from "../../store/turn.ts";
 import { JOB_REPORTS_MAX } from "./limits.ts";
 import { type JobChange, type JobReport, QUEUE_KIND } from "./messages.ts";

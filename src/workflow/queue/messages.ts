@@ -5,7 +5,7 @@
 
 import { keepDistinct } from "../../base/data/short_text.ts";
 import type { Message } from "../../actor/message.ts";
-import type { ErrorCode } from "../../durable/common/error_codes.ts";
+import type { ErrorCode } from "../../keyed/error_codes.ts";
 import type { JobRow, JobState, JobVersion, LenderField } from "../../store/jobs.ts";
 import type { GroupRule, RuleCounts } from "./group_rules.ts";
 import { QUEUE_ID_LENGTH_MAX } from "./limits.ts";

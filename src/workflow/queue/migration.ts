@@ -9,8 +9,8 @@
  */
 
 import { warn } from "../../base/log.ts";
-import { ActorHeldError } from "../../durable/common/errors.ts";
-import { PAGE_ROWS } from "../../durable/common/limits.ts";
+import { ActorHeldError } from "../../keyed/errors.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
 import { MIGRATION, QUEUE_PAGE } from "./limits.ts";
 import type { Adopt } from "./messages.ts";
 import type { MigrationCursor } from "./old_queue.ts";

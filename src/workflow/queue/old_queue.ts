@@ -7,7 +7,7 @@
 import { type AnyDurable, DurableActor } from "../../durable/actor/durable_actor.ts";
 import type { TurnContext } from "../../durable/actor/turn/turn_context.ts";
 import { Collection } from "../../durable/collection/collection.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import { QUEUE_PAGE } from "./limits.ts";
 import { type Adopt, type OldJob, shortIdOf } from "./messages.ts";
 import { queuesIn } from "./shard_queues.ts";

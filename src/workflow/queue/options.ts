@@ -4,8 +4,8 @@
  */
 
 import { checkNumber } from "../../base/options/check_number.ts";
-import { shown } from "../../durable/common/kind.ts";
-import { DELAY_MAX_MS } from "../../durable/common/limits.ts";
+import { shown } from "../../keyed/kind.ts";
+import { DELAY_MAX_MS } from "../../keyed/limits.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
 
 /**

@@ -6,8 +6,8 @@
 import type { AnyDurable } from "../../durable/actor/durable_actor.ts";
 import { HostedKind } from "../../durable/actor/hosted_kind.ts";
 import type { TurnContext } from "../../durable/actor/turn/turn_context.ts";
-import type { BuiltIn, MessagesHandledBy } from "../../durable/host/built_ins.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import type { BuiltIn, MessagesHandledBy } from "../../durable/shard/built_ins.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { GroupRate, type GroupRateState } from "./group_rate.ts";
 import { type GroupRule, GroupRules, PAUSED_INDEFINITELY } from "./group_rules.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { Operation } from "../../durable/host/routes.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import type { Operation } from "../../keyed/routes.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import type { QueueOperation } from "./messages.ts";
 import { StatusReader } from "./status.ts";

@@ -4,7 +4,7 @@
  */
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import { ADMITTED_STATES, backlogOf, type CensusRequest, type JobCensus, type JobCounts } from "../../store/jobs.ts";
 import { PAUSED_INDEFINITELY } from "./group_rules.ts";
 import { CENSUS_REUSE, MIGRATION, QUEUE_SEARCH_MAX, QUEUE_SHOWN_MAX } from "./limits.ts";

@@ -13,7 +13,7 @@
  */
 
 import { Queue } from "../../base/data/queue.ts";
-import { bulkLength, exceedsMemoryLimit, largeActors } from "../../durable/host/memory_pressure.ts";
+import { bulkLength, exceedsMemoryLimit, largeActors } from "../../durable/memory/memory_pressure.ts";
 import { SPARE_CACHE_SLOTS, WAITING_RUN_LIMITS } from "../limits.ts";
 import type { StepPermits } from "../steps/step_permits.ts";
 import { halfHeapWeight } from "./weight.ts";

@@ -12,7 +12,7 @@
  */
 
 import { ignore } from "../../base/waiting/ignore.ts";
-import { LARGE_LENGTH, PAGE_LENGTH } from "../../durable/common/limits.ts";
+import { LARGE_LENGTH, PAGE_LENGTH } from "../../keyed/limits.ts";
 import type { WorkState } from "../history/history.ts";
 import { entityIdOf, type IdempotencyRecordId } from "../../store/turn.ts";
 import type { HeldError } from "../api/errors.ts";

@@ -4,9 +4,9 @@
  * @module
  */
 
-import { LARGE_LENGTH, PAGE_LENGTH } from "../../durable/common/limits.ts";
-import { historyBytesMax, warnOfLargeHistory } from "../../durable/host/large_history.ts";
-import { largeActors } from "../../durable/host/memory_pressure.ts";
+import { LARGE_LENGTH, PAGE_LENGTH } from "../../keyed/limits.ts";
+import { historyBytesMax, warnOfLargeHistory } from "../../durable/memory/large_history.ts";
+import { largeActors } from "../../durable/memory/memory_pressure.ts";
 import { type Entry, lengthOfEntry } from "../history/commands.ts";
 import { CACHE_SLOT_ATTEMPTS_MAX } from "../limits.ts";
 import type { WorkflowBacklog } from "./backlog.ts";

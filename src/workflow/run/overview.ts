@@ -6,8 +6,8 @@
 
 import type { Clock } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import { optional } from "../../durable/common/optional.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import { optional } from "../../keyed/optional.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import { keyOf } from "../../store/turn.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Hold } from "../history/history.ts";

@@ -15,12 +15,12 @@
 import { queueInRootContext } from "../../base/platform/root_context.ts";
 import { Sleeper } from "../../base/waiting/delay.ts";
 import type { HistoryHolder } from "../../durable/actor/hosted_kind.ts";
-import { NotStoredError, StoreLostError } from "../../durable/common/errors.ts";
-import { RETRY } from "../../durable/common/limits.ts";
-import type { RunningStep } from "../../durable/host/event_loop.ts";
-import { oversizedHistoryText } from "../../durable/host/large_history.ts";
-import type { ReceiptIds } from "../../durable/host/receipts.ts";
-import type { Resumption } from "../../durable/host/resume_guard.ts";
+import { NotStoredError, StoreLostError } from "../../keyed/errors.ts";
+import { RETRY } from "../../keyed/limits.ts";
+import type { RunningStep } from "../../keyed/event_loop.ts";
+import { oversizedHistoryText } from "../../durable/memory/large_history.ts";
+import type { ReceiptIds } from "../../durable/repair/receipts.ts";
+import type { Resumption } from "../../durable/crashes/resume_guard.ts";
 import { entityIdOf } from "../../store/turn.ts";
 import { HeldError, stackOf } from "../api/errors.ts";
 import { never } from "../code/replay.ts";

@@ -7,8 +7,8 @@
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { AnyMessage } from "../../actor/message.ts";
-import type { TellPacer } from "../../durable/host/features.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import type { TellPacer } from "../../durable/shard/features.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import { kindOf } from "../../store/turn.ts";
 import type { Call, Start, Watch } from "../journal/requests.ts";
 import { QUEUE_JOIN_MS } from "../limits.ts";

@@ -5,9 +5,9 @@
 
 import type { Clock, ClockTimer } from "../../base/clock.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
-import { NotStoredError } from "../../durable/common/errors.ts";
-import { RETRY } from "../../durable/common/limits.ts";
-import { mailboxClosedError } from "../../durable/host/loaded_actors.ts";
+import { NotStoredError } from "../../keyed/errors.ts";
+import { RETRY } from "../../keyed/limits.ts";
+import { mailboxClosedError } from "../../keyed/actors/loaded_actors.ts";
 
 /** Wakes a waiting caller with the awaited value, or without one to make it check again. */
 type Wake<T> = (found?: T) => void;

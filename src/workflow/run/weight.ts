@@ -9,7 +9,7 @@
  * @module
  */
 
-import { bulkLength } from "../../durable/host/memory_pressure.ts";
+import { bulkLength } from "../../durable/memory/memory_pressure.ts";
 
 /** The weight that each comma, and each object or array, adds to a JSON text. */
 const EXTRA_WEIGHT = { comma: 8, container: 24 } as const;

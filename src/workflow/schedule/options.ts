@@ -3,8 +3,8 @@
  * @module
  */
 
-import { shown } from "../../durable/common/kind.ts";
-import { DELAY_MAX_MS } from "../../durable/common/limits.ts";
+import { shown } from "../../keyed/kind.ts";
+import { DELAY_MAX_MS } from "../../keyed/limits.ts";
 import { encodeValue } from "../../store/value/workflow_values.ts";
 import { type KnownOptions, refuseUnknown } from "../../base/options/check_options.ts";
 import { Calendar } from "./calendar.ts";

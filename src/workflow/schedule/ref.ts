@@ -5,11 +5,11 @@
 
 import { refuseUnknown } from "../../base/options/check_options.ts";
 import { randomUuid } from "../../base/random.ts";
-import { EntityAddress } from "../../durable/host/entity_ref.ts";
-import type { Routes } from "../../durable/host/routes.ts";
-import { checkKey } from "../../durable/common/kind.ts";
-import { KNOWN_OPTIONS } from "../../durable/common/known_options.ts";
-import { OPERATION_TIMEOUT_MS } from "../../durable/common/limits.ts";
+import { EntityAddress } from "../../keyed/entity_ref.ts";
+import type { Routes } from "../../keyed/routes.ts";
+import { checkKey } from "../../keyed/kind.ts";
+import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { OPERATION_TIMEOUT_MS } from "../../keyed/limits.ts";
 import { entityIdOf } from "../../store/turn.ts";
 import { decodeValue } from "../../store/value/workflow_values.ts";
 import { SCHEDULE_NAME_LENGTH_MAX } from "./limits.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { SendOptions } from "../../actor/addr.ts";
-import type { AtOptions } from "../../durable/host/entity_ref.ts";
+import type { AtOptions } from "../../keyed/entity_ref.ts";
 
 /** The timing of a schedule, and its policies for overlapping and missed runs. */
 export interface ScheduleRules {

@@ -6,8 +6,8 @@
 
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { isKeyConflict } from "../../durable/actor/messages/turn_result.ts";
-import { codeOf } from "../../durable/common/error_codes.ts";
-import { RETRY } from "../../durable/common/limits.ts";
+import { codeOf } from "../../keyed/error_codes.ts";
+import { RETRY } from "../../keyed/limits.ts";
 import { encodeValue } from "../../store/value/workflow_values.ts";
 import type { StepOptions } from "../api/code.ts";
 import { describeWithCauses, HeldError } from "../api/errors.ts";

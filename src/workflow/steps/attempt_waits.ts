@@ -12,7 +12,7 @@
  * | 7  | admission    | the store does not know yet that the step may have begun      | `pending_steps.ts`          |
  * | 8  | permit       | `maxSteps` steps of its kind are running in this process      | `step_permits.ts`           |
  * | 9  | results      | large results of earlier steps wait for the store             | `result_pacer.ts`           |
- * | 10 | time slice   | steps have computed for too long in a row                     | `common/time_slices.ts`     |
+ * | 10 | time slice   | steps have computed for too long in a row                     | `keyed/time_slices.ts`     |
  *
  * Conditions 3 to 5 are also checked before 1 and 2. After waiting for 8 to 10, the attempt rechecks 3 to 5 and 7, and
  * releases its permit if one of them blocks it.
@@ -25,7 +25,7 @@ import { backoffMs } from "../../base/waiting/backoff.ts";
 import type { SemaphoreWaiter } from "../../base/waiting/semaphore.ts";
 import { LOGGED_CHARS_MAX } from "../../base/limits.ts";
 import { warn } from "../../base/log.ts";
-import { RETRY } from "../../durable/common/limits.ts";
+import { RETRY } from "../../keyed/limits.ts";
 import { reserveRetryTime } from "../queue/client.ts";
 import type { Booking } from "../queue/messages.ts";
 import { entityIdOf } from "../../store/turn.ts";

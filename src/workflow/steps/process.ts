@@ -5,7 +5,7 @@
  */
 
 import { Semaphore } from "../../base/waiting/semaphore.ts";
-import type { EventLoop } from "../../durable/host/event_loop.ts";
+import type { EventLoop } from "../../keyed/event_loop.ts";
 
 /** The state shared by all workflows of one `Entities`. */
 export class WorkflowProcess {

@@ -6,7 +6,7 @@
  */
 
 import { Semaphore } from "../../base/waiting/semaphore.ts";
-import { bulkLength } from "../../durable/host/memory_pressure.ts";
+import { bulkLength } from "../../durable/memory/memory_pressure.ts";
 
 /** A reservation that allows large step results to be delivered to the workflow function and committed. */
 export interface ResultReservation {

@@ -6,8 +6,8 @@
 
 import type { Clock } from "../../base/clock.ts";
 import { Sleeper } from "../../base/waiting/delay.ts";
-import { HEARTBEAT_MS } from "../../durable/common/limits.ts";
-import type { EventLoop, RunningStep } from "../../durable/host/event_loop.ts";
+import { HEARTBEAT_MS } from "../../keyed/limits.ts";
+import type { EventLoop, RunningStep } from "../../keyed/event_loop.ts";
 import { SELECTIVE_PAUSE_ROUNDS, STEP_PAUSE_MS } from "../limits.ts";
 
 /** The running attempts of one shard. A shard move aborts none of them: it only delays new ones, for a limited time. */

@@ -9,12 +9,12 @@ import type { SendOptions, SendResult, TrySendResult } from "../../actor/addr.ts
 import { isRejection } from "../../actor/errors/errors.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { isKeyConflict, unwrapRead } from "../../durable/actor/messages/turn_result.ts";
-import { Delivery, type Origin } from "../../durable/actor/messages/delivery.ts";
-import { checkKey, type Entity } from "../../durable/common/kind.ts";
-import { EntityAddress, type EntityRef } from "../../durable/host/entity_ref.ts";
-import type { Mailboxes, Routes } from "../../durable/host/routes.ts";
+import { Delivery, type Origin } from "../../keyed/delivery.ts";
+import { checkKey, type Entity } from "../../keyed/kind.ts";
+import { EntityAddress, type EntityRef } from "../../keyed/entity_ref.ts";
+import type { Mailboxes, Routes } from "../../keyed/routes.ts";
 import { entityIdOf, type IdempotencyRecordId, kindOf } from "../../store/turn.ts";
-import { uncheckedText } from "../../store/value/storable.ts";
+import { uncheckedText } from "../../keyed/value/storable.ts";
 import { HeldError } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import type { AttemptRecord } from "../history/attempt_record.ts";

@@ -6,8 +6,8 @@
 
 import { Rejection } from "../../actor/errors/errors.ts";
 import { textOf } from "../../base/data/error_text.ts";
-import { NotStoredError, StoreLostError } from "../../durable/common/errors.ts";
-import type { ReceiptIds } from "../../durable/host/receipts.ts";
+import { NotStoredError, StoreLostError } from "../../keyed/errors.ts";
+import type { ReceiptIds } from "../../durable/repair/receipts.ts";
 import { labelOf, numberedName } from "../history/names.ts";
 import type { JournalMessage } from "../journal/journal.ts";
 import type { Progress, Repair } from "../journal/requests.ts";

@@ -13,7 +13,7 @@
  */
 
 import { Semaphore, type SemaphoreWaiter } from "../../base/waiting/semaphore.ts";
-import type { PermitUse } from "../../durable/host/features.ts";
+import type { PermitUse } from "../../durable/shard/features.ts";
 import { BORROWING_PAUSE, RETRY_CREDIT_MS } from "../limits.ts";
 import type { WorkflowProcess } from "./process.ts";
 

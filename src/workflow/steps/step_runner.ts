@@ -3,8 +3,8 @@
  * @module
  */
 
-import { PAGE_LENGTH } from "../../durable/common/limits.ts";
-import type { ReceiptIds } from "../../durable/host/receipts.ts";
+import { PAGE_LENGTH } from "../../keyed/limits.ts";
+import type { ReceiptIds } from "../../durable/repair/receipts.ts";
 import { entityIdOf, type IdempotencyRecordId } from "../../store/turn.ts";
 import { decodeValue } from "../../store/value/workflow_values.ts";
 import type { HeldError } from "../api/errors.ts";

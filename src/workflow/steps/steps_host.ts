@@ -6,8 +6,8 @@
 
 import type { Deadlines } from "../../base/waiting/deadlines.ts";
 import type { AnyMessage } from "../../actor/message.ts";
-import type { DurableEvent } from "../../durable/common/events.ts";
-import type { Shard } from "../../durable/host/shard.ts";
+import type { DurableEvent } from "../../keyed/events.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import type { ResultPacer } from "./result_pacer.ts";
 import type { RunningAttempts } from "./running_attempts.ts";
 import type { StepDefaults } from "../api/step_defaults.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { EveryField } from "../../durable/common/optional.ts";
+import type { EveryField } from "../../keyed/optional.ts";
 import type { ClockTimer } from "../../base/clock.ts";
 import { queueInRootContext } from "../../base/platform/root_context.ts";
 import { trackAskError } from "../../actor/runtime/reporting/unhandled_asks.ts";

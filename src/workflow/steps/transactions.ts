@@ -14,7 +14,7 @@ import { sleep, Sleeper, waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { VirtualTime } from "../../base/waiting/virtual_time.ts";
 import { Rejection } from "../../actor/errors/errors.ts";
-import { StoreError } from "../../durable/common/errors.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import {
   type CommitRecordRows,
   commitRecordRowsOf,

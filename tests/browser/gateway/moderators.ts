@@ -7,7 +7,7 @@ import { assertEquals } from "@std/assert";
 import type { Browser, Page } from "playwright-core";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { UNREPORTED_TAB_MS } from "../../../src/durable/presence/limits.ts";
-import { shardOf } from "../../../src/store/shard_of.ts";
+import { shardOf } from "../../../src/keyed/shard_of.ts";
 import { Fleet } from "./fleet.ts";
 
 /** Ada stays through a reload, a kill and a deployment, and then closes her tab. */

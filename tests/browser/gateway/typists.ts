@@ -6,7 +6,7 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Browser, Page } from "playwright-core";
 import { PostgresServer } from "../../../.tools/postgres/server.ts";
-import { shardOf } from "../../../src/store/shard_of.ts";
+import { shardOf } from "../../../src/keyed/shard_of.ts";
 import { Fleet } from "./fleet.ts";
 
 const TABS = 8;

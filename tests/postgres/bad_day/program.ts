@@ -7,7 +7,7 @@
 import { type MessageError, setLogger } from "@cinema/cinema";
 import { Entities, workflow } from "@cinema/cinema/durable";
 import { observer } from "@cinema/cinema/observer";
-import { durableStoresOf } from "../../../src/durable/core/inspection.ts";
+import { durableStoresOf } from "../../../src/entities/inspection/inspection.ts";
 
 const [url = "", service = "", release = ""] = Deno.args;
 const CLOSE_MS = 5_000;

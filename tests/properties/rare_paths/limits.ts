@@ -3,9 +3,9 @@
  * @module
  */
 
-import * as real from "../../../src/durable/common/limits.ts";
+import * as real from "../../../src/keyed/limits.ts";
 
-export * from "../../../src/durable/common/limits.ts";
+export * from "../../../src/keyed/limits.ts";
 
 /** A copy that a law can change. A scope of the import map keeps the original for the default back-off of steps. */
 export const RETRY: typeof real.RETRY = { ...real.RETRY };

@@ -3,9 +3,9 @@
  * @module
  */
 
-import * as real from "../../../src/durable/host/memory_pressure.ts";
+import * as real from "../../../src/durable/memory/memory_pressure.ts";
 
-export * from "../../../src/durable/host/memory_pressure.ts";
+export * from "../../../src/durable/memory/memory_pressure.ts";
 
 export let largeActors: typeof real.largeActors = real.largeActors;
 

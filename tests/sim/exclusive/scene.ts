@@ -5,7 +5,7 @@
 
 import { Simulation } from "../../../src/testing/mod.ts";
 import { SHARDS_IN_MEMORY } from "../../../src/sharding/limits.ts";
-import { shardOf } from "../../../src/store/shard_of.ts";
+import { shardOf } from "../../../src/keyed/shard_of.ts";
 import { Dice } from "../guarantees/runner/dice.ts";
 
 /** The id of the one node that sends messages, but hosts nothing. */

@@ -40,7 +40,7 @@ const UNPLAYED: Readonly<Record<string, string>> = {
   "Caller.cancel": "tests/postgres/inbox_test.ts",
   // These need an actor or a projection that is stuck or out of use, which the laws of the checkers forbid.
   "Entities.inspect": "tests/src/durable/repair/repair_test.ts",
-  "Entities.retireProjection": "tests/src/durable/host/projection_test.ts",
+  "Entities.retireProjection": "tests/src/durable/projection/projection_test.ts",
 };
 
 /** The names of an object's methods, including inherited ones. It calls no getter. */

@@ -78,7 +78,7 @@ const ACTORS: Row[] = [
     says: "A slow actor slows down only its own senders",
     laws: ["messages: a slow actor slows only its senders"],
     reason: "The histories reach only lowered limits, because the default ones take megabytes to reach.",
-    tests: ["tests/remote/backpressure_test.ts", "tests/src/durable/host/slow_actors_test.ts"],
+    tests: ["tests/remote/backpressure_test.ts", "tests/src/durable/delivery/slow_actors_test.ts"],
   },
   {
     says: "A pool skips a worker",
@@ -238,7 +238,7 @@ const DURABLE_ACTORS: Row[] = [
       "workflows: a tell arrives",
     ],
     reason: "No handler in the histories crashes its process, so nothing is postponed.",
-    tests: ["tests/src/durable/host/crash_backoff_test.ts"],
+    tests: ["tests/src/durable/crashes/crash_backoff_test.ts"],
   },
   {
     says: "For a day, a retry with the same idempotency key",

@@ -11,7 +11,7 @@ import {
   type HostOptions,
   type Store,
 } from "../../../src/durable/mod.ts";
-import { durableStoresOf, type DurableView } from "../../../src/durable/core/inspection.ts";
+import { durableStoresOf, type DurableView } from "../../../src/entities/inspection/inspection.ts";
 import { ManualClock } from "../../../src/testing/spi.ts";
 
 interface Note extends Message {

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import type { DurableState, ObserverState } from "../../../src/observer/mod.ts";
 import { ActorSystem, Rejection } from "../../../mod.ts";
 import { Entities, MemoryStore, type Workflow, workflow } from "../../../src/durable/mod.ts";
-import { durableStoresOf } from "../../../src/durable/spi.ts";
+import { durableStoresOf } from "../../../src/entities/spi.ts";
 import { ManualClock } from "../../../src/testing/spi.ts";
 import { add, Balance, Kept, live, Plain } from "../../src/durable/accounts.ts";
 import { FaultyStore } from "../../src/durable/faulty_store.ts";

@@ -5,7 +5,7 @@ import { Sampler } from "../../../src/observer/sampler.ts";
 import type { ObserverState } from "../../../src/observer/state.ts";
 import { Troubles } from "../../../src/observer/troubles.ts";
 import { SupervisorStrategy } from "../../../mod.ts";
-import { DurableStores } from "../../../src/durable/core/inspection.ts";
+import { DurableStores } from "../../../src/entities/inspection/inspection.ts";
 import { Inspection } from "../../../src/actor/inspection.ts";
 import { ManualClock } from "../../../src/testing/spi.ts";
 import { act, boom, Stage } from "../../support/scripted.ts";

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { type Entities, entity, MemoryStore } from "../../../src/durable/mod.ts";
-import { shardOf } from "../../../src/store/shard_of.ts";
+import { shardOf } from "../../../src/keyed/shard_of.ts";
 import { AuditedStore } from "../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 import { type Add, addAll, count, Counter, hosting, KEYS, Sum } from "./counters.ts";

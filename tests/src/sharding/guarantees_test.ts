@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ask, AskTimeoutError, type Clock, MessageError } from "../../../mod.ts";
 import { DurableMethodActor, type Entities, entity, workflow } from "../../../src/durable/mod.ts";
-import { LEASE_MS } from "../../../src/durable/common/limits.ts";
+import { LEASE_MS } from "../../../src/keyed/limits.ts";
 import { AuditedStore } from "../../support/audited.ts";
 import { add, Plain, PlainAccount } from "../durable/accounts.ts";
 import { delay } from "../workflow/jobs.ts";

@@ -3,10 +3,10 @@
 import { ClusterNode } from "../../../cluster/mod.ts";
 import { Simulation } from "../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
-import { durableStoresOf } from "../../../src/durable/core/inspection.ts";
+import { durableStoresOf } from "../../../src/entities/inspection/inspection.ts";
 import { Entities, type MemoryStore, type StrictContext, type Workflow, workflow } from "../../../src/durable/mod.ts";
 import { assignShards } from "../../../src/sharding/placement/placement.ts";
-import { shardOf } from "../../../src/store/shard_of.ts";
+import { shardOf } from "../../../src/keyed/shard_of.ts";
 import { AuditedStore } from "../../support/audited.ts";
 
 export interface Job {

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { PRESENCE_ENTRIES_MAX, type PresenceChange } from "../../../src/durable/spi.ts";
+import { PRESENCE_ENTRIES_MAX, type PresenceChange } from "../../../src/entities/spi.ts";
 import { MissedPresence } from "../../../src/web/missed_presence.ts";
 
 function merge(...changes: Partial<PresenceChange>[]): PresenceChange | undefined {

@@ -14,7 +14,7 @@ import type { Cell } from "../../../actor/runtime/life/cell.ts";
 import type { PendingAsk } from "../../../actor/runtime/sending/ask.ts";
 import { Semaphore } from "../../../base/waiting/semaphore.ts";
 import { YIELD_AFTER_MS } from "../../../base/limits.ts";
-import { OVERLOAD } from "../../common/limits.ts";
+import { OVERLOAD } from "../../../keyed/limits.ts";
 import type { CommitGate } from "../gate.ts";
 import { THROTTLED_BACKLOG_COMMITS_MIN } from "../limits.ts";
 import { CommitQueue } from "./commit_queue.ts";

@@ -8,7 +8,7 @@ import type { Cell } from "../../../actor/runtime/life/cell.ts";
 import type { PendingAsk } from "../../../actor/runtime/sending/ask.ts";
 import { waitAtMost } from "../../../base/waiting/delay.ts";
 import { Semaphore } from "../../../base/waiting/semaphore.ts";
-import { OVERLOAD } from "../../common/limits.ts";
+import { OVERLOAD } from "../../../keyed/limits.ts";
 import type { CommitGate } from "../gate.ts";
 
 /**

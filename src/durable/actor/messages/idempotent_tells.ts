@@ -5,10 +5,10 @@
  */
 
 import type { AnyMessage } from "../../../actor/message.ts";
-import { IDEMPOTENCY_RETENTION_MS } from "../../common/limits.ts";
+import { IDEMPOTENCY_RETENTION_MS } from "../../../keyed/limits.ts";
 import type { TellRow } from "../../../store/turn.ts";
 import { contentHash } from "./turn_result.ts";
-import type { TellKey } from "./delivery.ts";
+import type { TellKey } from "../../../keyed/delivery.ts";
 
 /**
  * The version that marks a stored tell as having an idempotency key. No kind has this many migrations. If the message

@@ -6,7 +6,7 @@
 import type { LateReply } from "../../../actor/late_reply.ts";
 import type { AnyMessage } from "../../../actor/message.ts";
 import { DEFERRED_MESSAGES_MAX } from "../limits.ts";
-import { type Delivery, isUnawaited } from "./delivery.ts";
+import { type Delivery, isUnawaited } from "../../../keyed/delivery.ts";
 import type { EntityHost } from "../entity_host.ts";
 import { notStoredError } from "../turn/turn_errors.ts";
 

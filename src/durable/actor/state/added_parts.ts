@@ -4,8 +4,8 @@
  */
 
 import { checkArray } from "../../../values/array_fields.ts";
-import { isJsonPrimitive } from "../../../store/value/plain_copy.ts";
-import { hasTags } from "../../../store/value/storable.ts";
+import { isJsonPrimitive } from "../../../keyed/value/plain_copy.ts";
+import { hasTags } from "../../../keyed/value/storable.ts";
 import { GETTER_SCAN_LENGTH_MAX } from "../limits.ts";
 
 /** The objects of a state, in traversal order and without duplicates. */

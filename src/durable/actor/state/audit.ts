@@ -5,8 +5,8 @@
  */
 
 import { hash } from "../../../base/data/rendezvous.ts";
-import { SMALL_STATE_LENGTH } from "../../common/limits.ts";
-import { differences, type Path, pathText } from "../../../store/value/paths.ts";
+import { SMALL_STATE_LENGTH } from "../../../keyed/limits.ts";
+import { differences, type Path, pathText } from "../../../keyed/value/paths.ts";
 import {
   copyOf,
   decode,
@@ -15,7 +15,7 @@ import {
   partsOf,
   textIfStorable,
   uncheckedText,
-} from "../../../store/value/storable.ts";
+} from "../../../keyed/value/storable.ts";
 import { applyEvent, type PersistedEvent } from "../durable_actor.ts";
 import { AUDIT_BUFFER_LENGTH_MAX } from "../limits.ts";
 import type { InitialState } from "./initial_state.ts";

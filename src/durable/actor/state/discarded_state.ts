@@ -5,7 +5,7 @@
  */
 
 import { addNew } from "../../../base/data/add_new.ts";
-import { isFields } from "../../../store/value/storable.ts";
+import { isFields } from "../../../keyed/value/storable.ts";
 
 /** Called before each use of a watched object. Returns whether to keep watching that object. */
 export type OnUse = (isChange: boolean) => boolean;

@@ -3,8 +3,8 @@
  * @module
  */
 
-import { VALUE_LENGTH_MAX } from "../../common/limits.ts";
-import { isFields } from "../../../store/value/storable.ts";
+import { VALUE_LENGTH_MAX } from "../../../keyed/limits.ts";
+import { isFields } from "../../../keyed/value/storable.ts";
 import { type EncodedState, encodeSnapshot, textOfState } from "./state_codec.ts";
 
 /** The result of trying to make a snapshot. */

@@ -12,10 +12,10 @@ import { type EncodeOptions, textOfValue, TreeWriter } from "../../../values/enc
 import { isError } from "../../../values/errors.ts";
 import { asJson } from "../../../values/fallbacks.ts";
 import { isForeign, LEVELS_MAX } from "../../../values/json_loss.ts";
-import { VALUE_LENGTH_MAX } from "../../common/limits.ts";
+import { VALUE_LENGTH_MAX } from "../../../keyed/limits.ts";
 import { warnOfGetter, warnOfLostFields } from "../../../store/value/lost_fields.ts";
-import { type Path, pathText, setAt, setField, valueAt } from "../../../store/value/paths.ts";
-import { checkLength, type Fields, hasTags, isFields, lossError, storeError } from "../../../store/value/storable.ts";
+import { type Path, pathText, setAt, setField, valueAt } from "../../../keyed/value/paths.ts";
+import { checkLength, type Fields, hasTags, isFields, lossError, storeError } from "../../../keyed/value/storable.ts";
 import type { StateObjects } from "./added_parts.ts";
 import type { Outline } from "./outline.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import type { StateRow } from "../../../store/turn.ts";
-import type { Path } from "../../../store/value/paths.ts";
-import { isFields } from "../../../store/value/storable.ts";
+import type { Path } from "../../../keyed/value/paths.ts";
+import { isFields } from "../../../keyed/value/storable.ts";
 import type { ObjectLinks } from "./state_codec.ts";
 
 /** A state's metadata, stored in the `missing` column of its row. */

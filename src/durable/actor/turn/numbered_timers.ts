@@ -7,7 +7,7 @@
 import type { AnyMessage } from "../../../actor/message.ts";
 import { TAGGED } from "../../../values/tags.ts";
 import type { TimerRow } from "../../../store/turn.ts";
-import { decode, hasTags, isFields } from "../../../store/value/storable.ts";
+import { decode, hasTags, isFields } from "../../../keyed/value/storable.ts";
 
 /** An index of the timers that are stored under a number, by their type and by their message. */
 export class NumberedTimers {

@@ -7,8 +7,8 @@ import { unhandledHint } from "../../../base/options/hint.ts";
 import { textOf } from "../../../base/data/error_text.ts";
 import type { AnyMessage } from "../../../actor/message.ts";
 import { type MessageError, MessageRefusedError, UnhandledMessageError } from "../../../actor/errors/message_errors.ts";
-import { codeOf, withCode } from "../../common/error_codes.ts";
-import { ActorHeldError, type HeldBy, NotStoredError, StoreLostError } from "../../common/errors.ts";
+import { codeOf, withCode } from "../../../keyed/error_codes.ts";
+import { ActorHeldError, type HeldBy, NotStoredError, StoreLostError } from "../../../keyed/errors.ts";
 import type { TurnOutcome } from "../gate.ts";
 
 /** The error for a turn that the store has refused, or whose outcome is unknown. */

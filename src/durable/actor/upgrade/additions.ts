@@ -5,8 +5,8 @@
  * @module
  */
 
-import { fieldsIn, isWithin, type Path, pathText, valueAt } from "../../../store/value/paths.ts";
-import { copyOf, type Fields, isEqual, isFields, uncheckedText } from "../../../store/value/storable.ts";
+import { fieldsIn, isWithin, type Path, pathText, valueAt } from "../../../keyed/value/paths.ts";
+import { copyOf, type Fields, isEqual, isFields, uncheckedText } from "../../../keyed/value/storable.ts";
 import { migrateState, type Migration } from "./migration.ts";
 import { decodeFields, encodeSnapshot } from "../state/state_codec.ts";
 

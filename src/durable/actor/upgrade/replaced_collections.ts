@@ -3,10 +3,10 @@
  * @module
  */
 
-import { HeldBy } from "../../common/errors.ts";
+import { HeldBy } from "../../../keyed/errors.ts";
 import type { StoredCollection } from "../../../store/rows.ts";
-import { valueAt } from "../../../store/value/paths.ts";
-import { partsOf } from "../../../store/value/storable.ts";
+import { valueAt } from "../../../keyed/value/paths.ts";
+import { partsOf } from "../../../keyed/value/storable.ts";
 import type { HostedKind } from "../hosted_kind.ts";
 
 /**

@@ -5,7 +5,7 @@
 
 import type { AnyMessage } from "../../../actor/message.ts";
 import { type TimerRow, UNKNOWN_VERSION } from "../../../store/turn.ts";
-import { decode, hasTags, uncheckedText } from "../../../store/value/storable.ts";
+import { decode, hasTags, uncheckedText } from "../../../keyed/value/storable.ts";
 import { checkVersion, migrateMessage, type Migration } from "./migration.ts";
 
 /** Applies a kind's message migrations to its stored timers and tells. */

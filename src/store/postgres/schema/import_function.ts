@@ -3,7 +3,7 @@
  * @module
  */
 
-import { LEASE_MS } from "../../../durable/common/limits.ts";
+import { LEASE_MS } from "../../../keyed/limits.ts";
 import { EVENT_IDS_PER_TURN } from "../../limits.ts";
 import { DURABLE_COMMIT_SQL } from "./sql.ts";
 

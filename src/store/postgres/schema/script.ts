@@ -4,7 +4,7 @@
  */
 
 import { SHARDS } from "../../limits.ts";
-import { SHARD_HASH } from "../../shard_of.ts";
+import { SHARD_HASH } from "../../../keyed/shard_of.ts";
 import { commitFunction } from "./commit_function.ts";
 import { PACKET_SCRIPT } from "./packet_script.ts";
 import { readFunction } from "./read_function.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { LEASE_MS } from "../../../durable/common/limits.ts";
+import { LEASE_MS } from "../../../keyed/limits.ts";
 
 /** How long a node's lease lasts after a heartbeat, as a SQL interval. */
 export const LEASE_INTERVAL = `interval '${LEASE_MS} ms'` as string;

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { shardOf } from "../../shard_of.ts";
+import { shardOf } from "../../../keyed/shard_of.ts";
 import { keyOf, kindOf } from "../../turn.ts";
 import { FORMAT_1 } from "./format_1.ts";
 import { FORMAT_2 } from "./format_2.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
+import { LEASE_MS } from "../../../../src/keyed/limits.ts";
 import type { History } from "../runner/history.ts";
 import type { Replicas } from "../world/replicas.ts";
 import { CLOCK_SPEEDS } from "../world/run.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { LEASE_MS, PAGE_ROWS } from "../../../../src/durable/common/limits.ts";
+import { LEASE_MS, PAGE_ROWS } from "../../../../src/keyed/limits.ts";
 import { type Dice, isDense } from "../runner/dice.ts";
 import { drawFault, type Fault, type StoreFailure } from "../world/faults.ts";
 import { CHAOS_TO_MS, drawFaults, drawMoment, drawSetup, type Moment, type ReplicasSetup } from "../world/weather.ts";

@@ -1,6 +1,6 @@
 import { ask, type ContextOf, MessageError, MethodActor, Rejection, tell } from "@cinema/cinema";
 import { type Entities, entity } from "@cinema/cinema/durable";
-import { STUCK_MS } from "../../../../src/durable/host/stuck_waits.ts";
+import { STUCK_MS } from "../../../../src/keyed/actors/stuck_waits.ts";
 import { PERIOD_POLL_MS } from "../../../../src/sharding/limits.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import { FAULTS } from "../world/faults.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { QueueOptions } from "@cinema/cinema/durable";
-import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
+import { LEASE_MS } from "../../../../src/keyed/limits.ts";
 import type { Dice } from "../runner/dice.ts";
 import { drawFault, type Fault } from "../world/faults.ts";
 import { CHAOS_TO_MS, drawFaults, drawMoment, drawSetup, type Moment, type ReplicasSetup } from "../world/weather.ts";

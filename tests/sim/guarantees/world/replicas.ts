@@ -8,7 +8,7 @@ import process from "node:process";
 import { MessageError } from "@cinema/cinema";
 import type { DurableEvent, Entities } from "@cinema/cinema/durable";
 import { OUTAGE_MS } from "../../../../remote/limits.ts";
-import { HEARTBEAT_MS, LEASE_MS } from "../../../../src/durable/common/limits.ts";
+import { HEARTBEAT_MS, LEASE_MS } from "../../../../src/keyed/limits.ts";
 import type { Plan } from "../runner/checker.ts";
 import { History } from "../runner/history.ts";
 import { SLOW_STORE_MS_MAX } from "./faults.ts";

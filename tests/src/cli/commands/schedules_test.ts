@@ -5,7 +5,7 @@ import { ClusterNode } from "../../../../cluster/mod.ts";
 import { observer } from "../../../../src/observer/mod.ts";
 import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
-import { PAGE_ROWS } from "../../../../src/durable/common/limits.ts";
+import { PAGE_ROWS } from "../../../../src/keyed/limits.ts";
 import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { get } from "../../../support/observer.ts";
 import { needs } from "../../../support/permissions.ts";

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask, type Clock } from "../../../../mod.ts";
 import { Entities, type IndexValue, type Migration, type Store } from "../../../../src/durable/mod.ts";
-import { valueAt } from "../../../../src/store/value/paths.ts";
+import { valueAt } from "../../../../src/keyed/value/paths.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import type { Seeded } from "../../../support/seeded.ts";
 import { Network } from "../../sharding/network.ts";

@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, type Migration, StoreError } from "../../../../src/durable/mod.ts";
-import { shardOf } from "../../../../src/store/shard_of.ts";
+import { shardOf } from "../../../../src/keyed/shard_of.ts";
 import { SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { sharedStoreOf } from "../engines.ts";

@@ -8,7 +8,7 @@ import {
   type Entity,
   entity,
 } from "../../../../src/durable/mod.ts";
-import { internalsOf, type TabReport } from "../../../../src/durable/spi.ts";
+import { internalsOf, type TabReport } from "../../../../src/entities/spi.ts";
 import type { PresenceNotice } from "../../../../src/web/mod.ts";
 
 /** Records the presence notices that `Table` actors receive, and lets the test react through `act`. */

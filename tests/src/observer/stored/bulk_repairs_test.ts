@@ -6,7 +6,7 @@ import { observer } from "../../../../src/observer/mod.ts";
 import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem, Rejection } from "../../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
-import { ONLY_IF, type WorkflowRef } from "../../../../src/durable/spi.ts";
+import { ONLY_IF, type WorkflowRef } from "../../../../src/entities/spi.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import "../../../support/quiet.ts";
 import { client, TOKEN } from "../client.ts";

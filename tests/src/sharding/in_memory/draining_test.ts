@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { Actor, type Context, HandlerAbandonedError, type Message } from "../../../../mod.ts";
 import { DurableActor, type DurableContext, Entities, entity } from "../../../../src/durable/mod.ts";
-import { LEASE_MS, TRY_SEND_BUFFER_MS } from "../../../../src/durable/common/limits.ts";
+import { LEASE_MS, TRY_SEND_BUFFER_MS } from "../../../../src/keyed/limits.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { Nodes } from "../nodes.ts";

@@ -2,7 +2,7 @@
 
 import { assertEquals } from "@std/assert";
 import { systemClock } from "../../../../src/base/clock.ts";
-import { ExclusiveActors } from "../../../../src/durable/host/exclusive_actors.ts";
+import { ExclusiveActors } from "../../../../src/keyed/actors/exclusive_actors.ts";
 import { OwnerReads } from "../../../../src/sharding/in_memory/owner_reads.ts";
 import { test } from "../../../support/pure.ts";
 import { Lists, testBoth, testWithoutStore, testWithStore } from "../exclusive/fleet.ts";

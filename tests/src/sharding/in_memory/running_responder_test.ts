@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { InMemoryKind } from "../../../../src/durable/host/in_memory_kind.ts";
+import { InMemoryKind } from "../../../../src/keyed/actors/in_memory_kind.ts";
 import { RunningKeysResponder } from "../../../../src/sharding/in_memory/running_responder.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { test } from "../../../support/pure.ts";

@@ -3,7 +3,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Actor, type Message } from "../../../../mod.ts";
 import { DurableActor, type DurableContext, type Entities, entity, workflow } from "../../../../src/durable/mod.ts";
-import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
+import { LEASE_MS } from "../../../../src/keyed/limits.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { AuditedStore } from "../../../support/audited.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertNotEquals } from "@std/assert";
-import type { Shard } from "../../../../src/durable/host/shard.ts";
+import type { Shard } from "../../../../src/durable/shard/shard.ts";
 import { Heartbeat } from "../../../../src/sharding/leases/heartbeat.ts";
 import { LeasedWriter, type LeasedWriterOptions } from "../../../../src/sharding/leases/leased_writer.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";

@@ -9,7 +9,7 @@ import {
   entity,
   OwnerLostError,
 } from "../../../../src/durable/mod.ts";
-import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
+import { LEASE_MS } from "../../../../src/keyed/limits.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "../nodes.ts";
 

@@ -10,7 +10,7 @@ import {
   type Entity,
   entity,
 } from "../../../../src/durable/mod.ts";
-import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
+import { LEASE_MS } from "../../../../src/keyed/limits.ts";
 import { Nodes } from "../nodes.ts";
 
 interface Add extends Message<number> {

@@ -6,7 +6,7 @@ import {
   shardsToGiveUp,
   shardsToTake,
 } from "../../../../src/sharding/placement/placement.ts";
-import { shardOf } from "../../../../src/store/shard_of.ts";
+import { shardOf } from "../../../../src/keyed/shard_of.ts";
 
 const nodes = (count: number) => Array.from({ length: count }, (_, at) => `node-${at}`);
 

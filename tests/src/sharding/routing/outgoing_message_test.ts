@@ -10,8 +10,8 @@ import {
   SupervisorStrategy,
 } from "../../../../mod.ts";
 import { Entities, entity } from "../../../../src/durable/mod.ts";
-import { OwnerLostError } from "../../../../src/durable/common/errors.ts";
-import { TRY_SEND_BUFFER_MS } from "../../../../src/durable/common/limits.ts";
+import { OwnerLostError } from "../../../../src/keyed/errors.ts";
+import { TRY_SEND_BUFFER_MS } from "../../../../src/keyed/limits.ts";
 import { PENDING_TRY_SENDS_MAX } from "../../../../src/sharding/limits.ts";
 import { OutgoingMessage } from "../../../../src/sharding/routing/outgoing_message.ts";
 import { Undelivered } from "../../../../src/sharding/routing/shard_task.ts";

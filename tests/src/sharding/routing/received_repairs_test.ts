@@ -1,6 +1,6 @@
 import { assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
 import { AskTimeoutError } from "../../../../mod.ts";
-import { readReceipt } from "../../../../src/durable/host/receipts.ts";
+import { readReceipt } from "../../../../src/durable/repair/receipts.ts";
 import { performOnReceipt } from "../../../../src/durable/repair/perform.ts";
 import { runOnLocalShard, Undelivered } from "../../../../src/sharding/routing/shard_task.ts";
 import type { Turn } from "../../../../src/store/turn.ts";

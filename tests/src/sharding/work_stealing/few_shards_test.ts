@@ -1,7 +1,7 @@
 // The advice to give a fleet more shards. In virtual time.
 
 import { assertEquals } from "@std/assert";
-import { shardOf } from "../../../../src/store/shard_of.ts";
+import { shardOf } from "../../../../src/keyed/shard_of.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { upTo, Workers } from "../simulated_workers.ts";

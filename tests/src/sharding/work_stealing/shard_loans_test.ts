@@ -6,7 +6,7 @@ import type { StrictContext } from "../../../../src/durable/mod.ts";
 import type { LoanMessage, Peers } from "../../../../src/sharding/protocol/peers.ts";
 import { assignShards } from "../../../../src/sharding/placement/placement.ts";
 import { ShardLoans } from "../../../../src/sharding/work_stealing/shard_loans.ts";
-import { shardOf } from "../../../../src/store/shard_of.ts";
+import { shardOf } from "../../../../src/keyed/shard_of.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { parkAll } from "../../../support/parking.ts";
 import { recordLog } from "../../../support/recorded_log.ts";

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import type { StrictContext } from "../../../../src/durable/mod.ts";
 import { assignShards } from "../../../../src/sharding/placement/placement.ts";
-import { shardOf } from "../../../../src/store/shard_of.ts";
+import { shardOf } from "../../../../src/keyed/shard_of.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { type Job, Jobs, SHARDS, upTo, Workers } from "../simulated_workers.ts";
 

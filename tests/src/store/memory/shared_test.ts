@@ -1,4 +1,4 @@
-import { LEASE_MS } from "../../../../src/durable/common/limits.ts";
+import { LEASE_MS } from "../../../../src/keyed/limits.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { SHARED_RULES } from "../shared_store_rules.ts";

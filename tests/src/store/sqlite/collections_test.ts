@@ -1,7 +1,7 @@
 // Collections in a SQLite file: how they leave it, and what stays behind.
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { PAGE_ROWS } from "../../../../src/durable/common/limits.ts";
+import { PAGE_ROWS } from "../../../../src/keyed/limits.ts";
 import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { encodeKey } from "../../../../src/store/row_keys.ts";
 import { inFolder } from "../../../support/folder.ts";

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { ActorSystem, Rejection } from "../../../../mod.ts";
-import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
+import { durableStoresOf } from "../../../../src/entities/inspection/inspection.ts";
 import { Entities, SqliteStore, type Store } from "../../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";

@@ -1,7 +1,7 @@
 // Simulated workers with a queue, whose steps record when and where they have run.
 
 import type { StrictContext, WorkflowRef } from "../../../../src/durable/mod.ts";
-import { shardOf } from "../../../../src/store/shard_of.ts";
+import { shardOf } from "../../../../src/keyed/shard_of.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { type Job, Jobs, type Options, upTo, Workers } from "../../sharding/simulated_workers.ts";
 

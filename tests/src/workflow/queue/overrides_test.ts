@@ -1,7 +1,7 @@
 // `limitQueue` for a whole queue.
 
 import { assertEquals, assertRejects } from "@std/assert";
-import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
+import { durableStoresOf } from "../../../../src/entities/inspection/inspection.ts";
 import { workflow } from "../../../../src/durable/mod.ts";
 import { backendOf } from "../../../../src/store/store.ts";
 import { StoreFigures } from "../../../../src/actor/runtime/reporting/store_figures.ts";

@@ -4,7 +4,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
-import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
+import { durableStoresOf } from "../../../../src/entities/inspection/inspection.ts";
 import { Entities, workflow } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../mod.ts";
-import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
+import { durableStoresOf } from "../../../../src/entities/inspection/inspection.ts";
 import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
 import { CACHE_SLOT_ATTEMPTS_MAX, SPARE_CACHE_SLOTS, WAITING_RUN_LIMITS } from "../../../../src/workflow/limits.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";

@@ -3,7 +3,7 @@
 import process from "node:process";
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
-import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
+import { durableStoresOf } from "../../../../src/entities/inspection/inspection.ts";
 import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { REPLAYS_MAX } from "../../../../src/workflow/limits.ts";
 import { WorkflowBacklog } from "../../../../src/workflow/run/backlog.ts";

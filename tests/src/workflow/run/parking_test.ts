@@ -1,8 +1,8 @@
 // When workflows are parked, and when they are called back.
 
 import { assertEquals } from "@std/assert";
-import { durableStoresOf } from "../../../../src/durable/core/inspection.ts";
-import { EventLoop } from "../../../../src/durable/host/event_loop.ts";
+import { durableStoresOf } from "../../../../src/entities/inspection/inspection.ts";
+import { EventLoop } from "../../../../src/keyed/event_loop.ts";
 import { MemoryStore } from "../../../../src/durable/mod.ts";
 import { SPARE_CACHE_SLOTS, STEP_PAUSE_MS, WAITING_RUN_LIMITS } from "../../../../src/workflow/limits.ts";
 import { WorkflowBacklog } from "../../../../src/workflow/run/backlog.ts";

@@ -3,7 +3,7 @@
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { type Entities, MemoryStore, workflow, type WorkflowOptions } from "../../../../src/durable/mod.ts";
 import { assignShards } from "../../../../src/sharding/placement/placement.ts";
-import { shardOf } from "../../../../src/store/shard_of.ts";
+import { shardOf } from "../../../../src/keyed/shard_of.ts";
 import { SeededRandom } from "../../../../src/testing/spi.ts";
 import { isLong } from "../../../support/long.ts";
 import { parkAll } from "../../../support/parking.ts";

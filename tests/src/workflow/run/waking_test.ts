@@ -1,7 +1,7 @@
 // Many workflows that wake at once. The store is slow in virtual time, so these tests count round trips, not CPU time.
 
 import { assertEquals, assertLessOrEqual } from "@std/assert";
-import { TIMERS_MAX } from "../../../../src/durable/host/limits.ts";
+import { TIMERS_MAX } from "../../../../src/durable/limits.ts";
 import { MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { Nodes } from "../../sharding/nodes.ts";
 

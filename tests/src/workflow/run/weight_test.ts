@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { encode } from "../../../../src/store/value/storable.ts";
+import { encode } from "../../../../src/keyed/value/storable.ts";
 import { weightOf } from "../../../../src/workflow/run/weight.ts";
 
 const TEXT = "text";

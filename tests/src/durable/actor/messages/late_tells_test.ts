@@ -4,7 +4,7 @@ import { assertEquals, assertGreaterOrEqual, assertLessOrEqual } from "@std/asse
 import { ClusterNode } from "../../../../../cluster/mod.ts";
 import { Simulation } from "../../../../../src/testing/mod.ts";
 import { ActorSystem, ask, MethodActor } from "../../../../../mod.ts";
-import { Delivery, type TellOrigin } from "../../../../../src/durable/actor/messages/delivery.ts";
+import { Delivery, type TellOrigin } from "../../../../../src/keyed/delivery.ts";
 import { LateTells } from "../../../../../src/durable/actor/messages/late_tells.ts";
 import {
   Collection,
@@ -15,8 +15,8 @@ import {
   MemoryStore,
   workflow,
 } from "../../../../../src/durable/mod.ts";
-import { internalsOf } from "../../../../../src/durable/core/internals.ts";
-import type { Routes } from "../../../../../src/durable/host/routes.ts";
+import { internalsOf } from "../../../../../src/entities/internals.ts";
+import type { Routes } from "../../../../../src/keyed/routes.ts";
 import { ManualClock } from "../../../../../src/testing/spi.ts";
 import { longTest } from "../../../../support/long.ts";
 import { test } from "../../../../support/pure.ts";

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/asser
 import { ask, AskTimeoutError, MailboxFullError } from "../../../../../mod.ts";
 import { ASKS_MAX } from "../../../../../remote/limits.ts";
 import { STARTED_BY_SEND_MAX } from "../../../../../src/durable/actor/limits.ts";
-import { LOADED_ACTORS_LIMIT, OVER_LIMIT_IDLE_MS } from "../../../../../src/durable/host/limits.ts";
+import { LOADED_ACTORS_LIMIT, OVER_LIMIT_IDLE_MS } from "../../../../../src/durable/limits.ts";
 import { DurableMethodActor, entity, MemoryStore, workflow } from "../../../../../src/durable/mod.ts";
 import { REMOTE_ASKS_MAX } from "../../../../../src/sharding/limits.ts";
 import { ManualClock, SeededRandom } from "../../../../../src/testing/spi.ts";

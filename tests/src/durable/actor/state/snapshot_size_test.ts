@@ -1,6 +1,6 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { uncheckedSnapshot } from "../../../../../src/durable/actor/state/snapshots.ts";
-import { VALUE_LENGTH_MAX } from "../../../../../src/durable/common/limits.ts";
+import { VALUE_LENGTH_MAX } from "../../../../../src/keyed/limits.ts";
 
 Deno.test("uncheckedSnapshot() does not encode a state that is certainly too long", () => {
   const { encoded, length } = uncheckedSnapshot({

@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ActorFailedError, ActorSystem } from "../../../../../mod.ts";
-import { DueTimers } from "../../../../../src/durable/host/due_timers.ts";
+import { DueTimers } from "../../../../../src/durable/delivery/due_timers.ts";
 import { TIMERS_PER_ACTOR_MAX } from "../../../../../src/durable/actor/limits.ts";
 import { ActorTimers } from "../../../../../src/durable/actor/turn/timers.ts";
-import { RETRIES_LENGTH_MAX } from "../../../../../src/durable/host/limits.ts";
+import { RETRIES_LENGTH_MAX } from "../../../../../src/durable/limits.ts";
 import { ActorHeldError, Entities, type MemoryStore, type Migration } from "../../../../../src/durable/mod.ts";
 import { Turn } from "../../../../../src/store/turn.ts";
 import { interceptedStore } from "../../../../../src/testing/intercepted_store.ts";

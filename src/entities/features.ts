@@ -1,0 +1,67 @@
+/**
+ * Plugs feeds, workflows, queues, indexes, presence and repairs into the shards.
+ * @module
+ */
+
+import type { Clock } from "../base/clock.ts";
+import { ShardPresence } from "../durable/presence/shard_presence.ts";
+import { isNotificationCheck, isTabReport } from "../durable/presence/tabs.ts";
+import { withCode } from "../keyed/error_codes.ts";
+import { isFeedOperation } from "../durable/feed/protocol.ts";
+import type { Publisher } from "../durable/feed/publisher.ts";
+import type { BackfillScans } from "../durable/index/backfill_scans.ts";
+import type { Features } from "../durable/shard/features.ts";
+import type { EntityRouter } from "../durable/shard/entity_router.ts";
+import { InMemoryActors } from "../keyed/actors/loaded_actors.ts";
+import { isReceiptOperation } from "../durable/repair/receipts.ts";
+import { createScans } from "../durable/index/build.ts";
+import { isIndexRead } from "../durable/index/protocol.ts";
+import { ShardIndexes } from "../durable/index/shard_indexes.ts";
+import { isQueueOperation, queuesIn, ShardQueues } from "../workflow/queue/shard_queues.ts";
+import { isActorOperation, performActorOperation, performOnReceipt } from "../durable/repair/perform.ts";
+import { keyOf, kindOf } from "../store/turn.ts";
+import { Activations } from "../workflow/code/activations.ts";
+import { readReply } from "../workflow/journal/watchers.ts";
+import type { WorkflowOperation } from "../workflow/run/operations.ts";
+import { StartOrder } from "../workflow/run/start_order.ts";
+import { workflowsIn } from "../workflow/run/workflows.ts";
+
+/** Creates the hooks through which the shards of one `Entities` call the features that are built on them. */
+export function featuresOf(publisher: Publisher, router: () => EntityRouter, clock: Clock): Features {
+  const scans = new Map<string, BackfillScans>();
+  const scansOf = (kind: string): BackfillScans => {
+    if (!scans.has(kind)) scans.set(kind, createScans(kind, router(), clock));
+    return scans.get(kind)!;
+  };
+  return {
+    changes: publisher,
+    readReply,
+    async operate(shard, entityId, operation, options): Promise<unknown> {
+      if (isFeedOperation(operation)) return await publisher.respond(shard, entityId, operation, options);
+      if (shard instanceof InMemoryActors) throw notWorkflowError(entityId);
+      if (isReceiptOperation(operation)) return await performOnReceipt(shard, entityId, operation);
+      if (isQueueOperation(operation)) return await queuesIn(shard).perform(keyOf(entityId), operation);
+      if (isActorOperation(operation)) return await performActorOperation(shard, entityId, operation);
+      if (isTabReport(operation)) return await (shard.presence as ShardPresence).report(entityId, operation);
+      if (isNotificationCheck(operation)) return await (shard.presence as ShardPresence).check(entityId, operation);
+      if (isIndexRead(operation)) {
+        return await (shard.indexes as ShardIndexes).respond(kindOf(entityId), operation, options?.signal);
+      }
+      const workflows = workflowsIn(shard).get(kindOf(entityId));
+      if (workflows === undefined) throw notWorkflowError(entityId);
+      return await workflows.operate(keyOf(entityId), operation as WorkflowOperation, options);
+    },
+    // Workflow code must not await an actor's reply outside a step. Defer each reply, so that such code is always
+    // detected and held, however fast the reply is.
+    deferReply: Activations.defer,
+    newPacer: (shard) => new StartOrder(shard),
+    newQueues: (shard) => new ShardQueues(shard),
+    newIndexes: (shard, id) => new ShardIndexes(shard, id, scansOf),
+    newPresence: (shard, runtime) => new ShardPresence((shard.indexes as ShardIndexes).store, runtime),
+  };
+}
+
+function notWorkflowError(entityId: string): TypeError {
+  const text = `Cannot use /${entityId} as a workflow: "${kindOf(entityId)}" is hosted as a kind of actor`;
+  return withCode("not-a-workflow", new TypeError(text));
+}

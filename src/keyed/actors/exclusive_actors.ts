@@ -1,0 +1,353 @@
+/**
+ * In-memory actors that are each created only after its _predecessor_, the previous actor of its key, has ended.
+ *
+ * An actor that has to wait is spawned with a placeholder, so it already has its mailbox. Its messages wait there.
+ * If an actor stops or fails while messages wait for it, the next one is spawned at once, and takes over the mailbox.
+ * @module
+ */
+
+import type { Addr, SendResult, TrySendResult } from "../../actor/addr.ts";
+import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
+import type { ClockTimer } from "../../base/clock.ts";
+import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
+import {
+  CLASS_NAME,
+  type DurableHooks,
+  IS_NEEDED,
+  LABEL,
+  ON_DRAINED,
+  ON_STARTED,
+  PASS_MAILBOX,
+  STARTS_AFTER,
+} from "../../actor/runtime/life/durable_hooks.ts";
+import { SystemClosedError } from "../../actor/errors/errors.ts";
+import { MessageError } from "../../actor/errors/message_errors.ts";
+import { KeyMailbox } from "../../actor/runtime/key_mailbox.ts";
+import type { Cell } from "../../actor/runtime/life/cell.ts";
+import { cellsOf } from "../../actor/runtime/life/finishing.ts";
+import { Placeholder } from "../../actor/runtime/life/placeholder.ts";
+import { cellOf } from "../../actor/runtime/sending/sending.ts";
+import { onAbort } from "../../base/waiting/abort_listeners.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import type { StopReason, Terminated } from "../../actor/watch.ts";
+import type { CarriedStates } from "./carried_states.ts";
+import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { AnyActor, InMemoryKind } from "./in_memory_kind.ts";
+import { type KeyHolder, KeyLocks } from "./key_locks.ts";
+import { type EntitySendOptions, FAILED_STARTS_MAX, InMemoryActors } from "./loaded_actors.ts";
+import { logWhileStuck } from "./stuck_waits.ts";
+
+/**
+ * An ask from another node times out here slightly early, so that the error, which names the predecessor, arrives
+ * before the sender's own timeout. The margin is `share` of the timeout, and at most `maxMs`.
+ */
+const REPLY_MARGIN = { share: 0.1, maxMs: 250 } as const;
+
+/**
+ * How long a drain for a move lasts before the default stop timeout starts. A handler may be waiting for mailbox
+ * capacity at a key whose previous actor still has a backlog.
+ */
+const DRAIN_GRACE_MS = 25_000;
+
+/** After this many failures in a row, the cause is probably the node, and not a message. */
+const NODE_FAULT_FAILURES = 2;
+
+/** The wait of an actor for its predecessors. */
+interface PredecessorWait extends PromiseWithResolvers<void> {
+  readonly logTimer: ClockTimer;
+}
+
+/** The loaded actors of an in-memory kind. */
+export class ExclusiveActors extends InMemoryActors {
+  readonly locks: KeyLocks = new KeyLocks((holder) => this.#endWait(holder));
+  hasStartedAny = false;
+  readonly #kind: InMemoryKind;
+  readonly #context: RouterContext;
+  readonly #states: CarriedStates | undefined;
+  readonly #predecessorWaits: Map<KeyHolder, PredecessorWait> = new Map();
+  /** The instances that have drained, until their states are taken. */
+  readonly #drainedActors: Map<Cell, AnyActor> = new Map();
+  /** Set while the actors must handle nothing. */
+  #suspension: (PromiseWithResolvers<void> & { readonly since: number }) | undefined;
+  /** When `retire` was first called. */
+  #retiredAt: number | undefined;
+  // All actors share these callbacks, to save memory.
+  readonly #changed = (entityId: string): void => this.#context.features.changes.changed(entityId);
+  readonly #hooks: DurableHooks = {
+    [PASS_MAILBOX]: this.#passMailbox.bind(this),
+    [IS_NEEDED]: () => this.#suspension !== undefined,
+  };
+
+  /** `states` is given if the states of the actors can move to another node. */
+  constructor(kind: InMemoryKind, context: RouterContext, states?: CarriedStates) {
+    super(context, (entityId) => this.#start(entityId), (entityId, end) => this.#ended(entityId, end));
+    this.#kind = kind;
+    this.#context = context;
+    this.#states = states;
+  }
+
+  /** Whether an actor runs here, as opposed to waiting for one of an earlier owner. */
+  get isAnyRunning(): boolean {
+    return this.locks.ids().some((entityId) => this.#nodeOf(entityId) === undefined);
+  }
+
+  /**
+   * How long a drain that begins now lasts before the stop timeouts start. Only a move needs that time. A state may
+   * still move if no host is left, because a new one may appear.
+   */
+  get drainGraceMs(): number {
+    const mayMove = this.closeReason === "moved" || this.#states !== undefined;
+    if (this.#kind.hasStopTimeout || !mayMove) return 0;
+    const now = this.#context.clock.now();
+    return Math.max(0, DRAIN_GRACE_MS - (now - (this.#retiredAt ?? now)));
+  }
+
+  override heldIds(): string[] {
+    return this.locks.ids();
+  }
+
+  override holds(entityId: string): boolean {
+    return this.locks.holderOf(entityId) !== undefined;
+  }
+
+  override send(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<unknown> {
+    const isRemote = options?.admitted !== undefined;
+    if (!isRemote) return super.send(entityId, message, options);
+    const { timeout = Infinity, signal } = options;
+    if (timeout === Infinity || !this.#hasPredecessor(entityId) || signal?.aborted) {
+      return super.send(entityId, message, options);
+    }
+    // Time out slightly early, with the cause. Otherwise the sender's own timer would fire first, and the sender does
+    // not know what the actor is waiting for.
+    const earlyTimeout = new AbortController();
+    const marginMs = Math.min(REPLY_MARGIN.share * timeout, REPLY_MARGIN.maxMs);
+    const reply = super.send(entityId, message, { ...options, signal: earlyTimeout.signal });
+    const addr = this.running(entityId);
+    const removeAbortListener = signal && onAbort(signal, () => earlyTimeout.abort(signal.reason));
+    const timer = this.#context.clock.schedule(timeout - marginMs, () => {
+      if (!isWaiting(addr)) return;
+      const cause = new Error(`Its key waits for ${this.#describePredecessor(entityId)}`);
+      const about = { target: `/${entityId}`, messageType: message.type, timeoutMs: timeout, cause };
+      earlyTimeout.abort(new AskTimeoutError({ ...about, started: false, queued: undefined, busyMs: undefined }));
+    });
+    return reply.finally(() => {
+      timer.cancel();
+      removeAbortListener?.();
+    });
+  }
+
+  override doSend(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<SendResult> {
+    this.#makeRoom(entityId);
+    return super.doSend(entityId, message, options);
+  }
+
+  override trySend(entityId: string, message: AnyMessage): TrySendResult {
+    const result = super.trySend(entityId, message);
+    if (result !== "full" || !this.#makeRoom(entityId)) return result;
+    super.doSend(entityId, message);
+    return "sent";
+  }
+
+  /** Lets no actor start, take a message or time out as idle, until `resume`. Running handlers continue. */
+  suspend(): void {
+    this.#suspension ??= { ...Promise.withResolvers<void>(), since: this.#context.clock.now() };
+    for (const cell of this.#cells()) this.homeOf(cell)!.isSuspended = true;
+  }
+
+  /** Ends a suspension, if there is one. */
+  resume(): void {
+    if (this.#suspension === undefined) return;
+    const suspendedMs = this.#context.clock.now() - this.#suspension.since;
+    this.#suspension.resolve();
+    this.#suspension = undefined;
+    for (const cell of this.#cells()) {
+      cell.loop.idle?.discount(suspendedMs);
+      this.homeOf(cell)?.resume();
+    }
+  }
+
+  /** Ends the actors and their descendants without their `stopped` hooks, which could save outdated states. */
+  discard(): void {
+    for (const root of this.locks.cells()) {
+      if (root.terminated !== undefined) continue;
+      for (const cell of cellsOf({ runtime: root.runtime, root, askTimeoutMs: 0, isFinal: true })) cell.loop.abandon();
+      root.giveUp();
+    }
+  }
+
+  /** Runs one round of `retiring.ts`. Without a `stopTimeout`, only `abortOverdue` limits the handlers. */
+  retire(): Promise<void> {
+    this.#retiredAt ??= this.#context.clock.now();
+    return this.drainAndStayOpen(this.#context, this.#kind.hasStopTimeout ? undefined : Infinity);
+  }
+
+  /**
+   * Stops the actors whose handlers have run for `limitMs`, and abandons them after `graceMs`. Returns the time until
+   * the next handler is overdue.
+   */
+  abortOverdue(limitMs: number, graceMs: number): number {
+    let leftMs = Infinity;
+    if (this.#kind.hasStopTimeout) return leftMs;
+    // The stop loses a state that a new host may still take, so such a handler gets the time of a move.
+    if (this.#states !== undefined) limitMs = Math.max(limitMs, DRAIN_GRACE_MS + STOP_TIMEOUT_MS - graceMs);
+    for (const cell of this.locks.cells()) {
+      const { busyMs, loop: { stop, incarnation } } = cell;
+      if (busyMs === undefined || !stop?.drain || incarnation?.isClosed) continue;
+      if (busyMs < limitMs) leftMs = Math.min(leftMs, limitMs - busyMs);
+      else {
+        const { hostReason } = stop;
+        cell.requestStop("stopped", { timeout: graceMs });
+        if (hostReason !== undefined) stop.hostReason = hostReason;
+      }
+    }
+    return leftMs;
+  }
+
+  /** The actors that have a key's mailbox. */
+  #cells(): Cell[] {
+    return this.locks.cells().filter((cell) => cell.terminated === undefined && this.homeOf(cell) !== undefined);
+  }
+
+  protected override homeOf({ mailbox }: Cell): KeyMailbox | undefined {
+    return mailbox instanceof KeyMailbox ? mailbox : undefined;
+  }
+
+  /** Lifts the bound of a full mailbox whose actor waits for its predecessor. Returns whether a tell fits above it. */
+  #makeRoom(entityId: string): boolean {
+    const addr = this.#predecessorWaits.size > 0 ? this.running(entityId) : undefined;
+    const mailbox = isWaiting(addr) ? this.homeOf(cellOf(addr!)!) : undefined;
+    return mailbox?.hasRoom === false && mailbox.liftBound();
+  }
+
+  #start(entityId: string): Addr<AnyMessage> {
+    const cell = this.#spawn(entityId);
+    cell.mailbox = new KeyMailbox(cell);
+    return cell.addr;
+  }
+
+  /** Spawns an actor, which gets the key directly after `previous`, or else after all earlier actors. */
+  #spawn(entityId: string, previous?: Cell): Cell {
+    this.hasStartedAny = true;
+    const mustWait = this.holds(entityId);
+    // Only rare actors get closures, which would add half to the size of an idle one.
+    const cell = mustWait || this.#states !== undefined || this.#suspension !== undefined
+      ? this.#spawnPlaceholder(entityId)
+      : this.#spawnWith(entityId, this.#kind.factory, this.#hooks);
+    this.locks.request(entityId, cell, previous);
+    if (mustWait) this.#beginWait(entityId, cell);
+    return cell;
+  }
+
+  /**
+   * Spawns a placeholder, which only provides the mailbox. The real factory is called once the predecessor has ended,
+   * because a constructor may load or acquire something that the predecessor still uses.
+   */
+  #spawnPlaceholder(entityId: string): Cell {
+    let factoryCalls = 0;
+    const create = (): AnyActor =>
+      factoryCalls++ === 0
+        ? new Placeholder(() =>
+          this.#predecessorWaits.get(cell) && `its key waits for ${this.#describePredecessor(entityId)}`
+        )
+        : this.#kind.create(entityId, this.#states?.read(entityId));
+    const cell: Cell = this.#spawnWith(entityId, create, {
+      ...this.#hooks,
+      [CLASS_NAME]: this.#kind.className,
+      [STARTS_AFTER]: () =>
+        this.#predecessorWaits.get(cell)?.promise ??
+          (Object.is(cell.loop.actorClass, Placeholder) ? this.#suspension?.promise : undefined),
+      ...this.#states && {
+        [ON_STARTED]: () => this.#states!.delete(entityId),
+        [ON_DRAINED]: (actor: unknown) => void this.#drainedActors.set(cell, actor as AnyActor),
+      },
+    });
+    return cell;
+  }
+
+  #spawnWith(entityId: string, create: () => AnyActor, hooks: DurableHooks): Cell {
+    return cellOf(this.#kind.spawn(this.#context, entityId, this.#changed, create, hooks))!;
+  }
+
+  /** Gives the mailbox of an actor that stops or fails to the key's next actor, unless the mailbox ends too. */
+  #passMailbox(cell: Cell, reason: StopReason): void {
+    const mailbox = this.homeOf(cell);
+    if (mailbox === undefined || mailbox.hasEnded || !mailbox.hasKeyMessages) return;
+    mailbox.failedStarts = mailbox.taken > 0 ? 0 : (mailbox.failedStarts ?? 0) + 1;
+    mailbox.failures = reason !== "failed" ? 0 : mailbox.taken > 1 ? 1 : (mailbox.failures ?? 0) + 1;
+    // In a move, only tells need an actor here. Asks stay after one failure, as they may be overtaken if they leave.
+    mailbox.isReturned = this.isClosed && this.closeReason === "moved" && !mailbox.hasKeyTells &&
+      mailbox.failures >= NODE_FAULT_FAILURES;
+    // At the last close, a failed start or call means that what the actor needs has closed, so the next would fail too.
+    const isCutOff = this.isClosed && this.closeReason === "shutdown" &&
+      (mailbox.failedStarts > 0 || cell.loop.stop?.error instanceof MessageError);
+    mailbox.hasEnded = mailbox.isReturned || isCutOff || endsMailbox(cell, reason) ||
+      mailbox.failedStarts >= FAILED_STARTS_MAX;
+    if (mailbox.hasEnded) return;
+    const entityId = cell.options[LABEL]!;
+    try {
+      const next = this.#spawn(entityId, cell);
+      mailbox.passTo(next);
+      this.replace(entityId, cell, next);
+    } catch (error) {
+      if (!(error instanceof SystemClosedError)) throw error;
+    }
+  }
+
+  #ended(entityId: string, end: Terminated): void {
+    const cell = cellOf(end.addr)!;
+    const drained = this.#drainedActors.get(cell);
+    this.#drainedActors.delete(cell);
+    const release = (): void => {
+      const wasCreated = !Object.is(cell.loop.actorClass, Placeholder);
+      if (wasCreated) this.#states?.actorEnded(entityId, { end, stop: cell.loop.stop, drained });
+      this.#endWait(cell);
+      this.locks.release(entityId, cell);
+    };
+    // Wait for a time slice, because large states take long to encode, and all actors of a node may end together.
+    const slice = drained && this.#context.eventLoop.slices.moves.wait(this.#kind.name);
+    if (slice === undefined) release();
+    else slice.then(release);
+    this.#kind.loaded--;
+    this.#changed(entityId);
+  }
+
+  #beginWait(entityId: string, cell: Cell): void {
+    const logTimer = logWhileStuck(this.#context, this.#kind.name, () => this.#describePredecessor(entityId));
+    this.#predecessorWaits.set(cell, { ...Promise.withResolvers<void>(), logTimer });
+  }
+
+  #endWait(holder: KeyHolder): void {
+    const wait = this.#predecessorWaits.get(holder);
+    this.#predecessorWaits.delete(holder);
+    wait?.logTimer.cancel();
+    wait?.resolve();
+  }
+
+  /** Whether a message that is sent to a key now has to wait for the end of an actor. */
+  #hasPredecessor(entityId: string): boolean {
+    const addr = this.running(entityId);
+    return addr === undefined ? this.locks.holderOf(entityId) !== undefined : isWaiting(addr);
+  }
+
+  /** The node of a key's actor, if that belongs to an earlier owner of the shard. */
+  #nodeOf(entityId: string): string | undefined {
+    const holder = this.locks.holderOf(entityId);
+    return holder !== undefined && "node" in holder ? holder.node : undefined;
+  }
+
+  #describePredecessor(entityId: string): string {
+    const node = this.#nodeOf(entityId);
+    return `the end of a previous actor${node === undefined ? "" : ` on the node ${node}`}`;
+  }
+}
+
+/** Whether a stop means that no actor of the key should handle the waiting messages. */
+function endsMailbox({ loop: { incarnation, control } }: Cell, reason: StopReason): boolean {
+  const refusesToStart = reason === "stopped" && incarnation?.hasBegun === true && !incarnation.hasStarted;
+  const hasDrainTimedOut = control?.stop?.wasDraining === true && control.isAbandoned;
+  return reason === "shutdown" || reason === "restart-limit" || refusesToStart || hasDrainTimedOut;
+}
+
+function isWaiting(addr: Addr<AnyMessage> | undefined): boolean {
+  return addr !== undefined && cellOf(addr)!.options[STARTS_AFTER]?.() !== undefined;
+}

@@ -1,0 +1,546 @@
+/**
+ * The loaded actors of a shard. Each is started by its first message, and stops when it is idle.
+ * @module
+ */
+
+import type { Addr, SendOptions, SendResult, TrySendResult } from "../../actor/addr.ts";
+import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
+import type { Clock, ClockTimer } from "../../base/clock.ts";
+import { isRejection, SystemClosedError } from "../../actor/errors/errors.ts";
+import { ENTITIES_CLOSED } from "../../actor/runtime/reporting/disposal.ts";
+import { onAbort } from "../../base/waiting/abort_listeners.ts";
+import { backoffMs } from "../../base/waiting/backoff.ts";
+import { waitAtMost } from "../../base/waiting/delay.ts";
+import type { RemoteAskOptions } from "../../actor/runtime/sending/ask.ts";
+import { askActor, type OpenAsk } from "../../actor/runtime/sending/delivery.ts";
+import type { Cell } from "../../actor/runtime/life/cell.ts";
+import { STARTS_AFTER } from "../../actor/runtime/life/durable_hooks.ts";
+import { stopIfIdle } from "../../actor/runtime/life/idle_timer.ts";
+import type { KeyMailbox } from "../../actor/runtime/key_mailbox.ts";
+import { cellOf, doSendResendable, forwardAsk, forwardTrySend } from "../../actor/runtime/sending/sending.ts";
+import type { RelayOptions } from "../../actor/runtime/sending/waiter.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import {
+  ActorFailedError,
+  HandlerAbandonedError,
+  MailboxClosedError,
+  MessageError,
+} from "../../actor/errors/message_errors.ts";
+import type { Terminated } from "../../actor/watch.ts";
+import type { EntityHost } from "../../durable/actor/entity_host.ts";
+import { DELETE_TELL, Delivery, isQuery, markUnawaited, nameOfTell } from "../delivery.ts";
+import { withCode } from "../error_codes.ts";
+import { OVERLOAD, RETRY } from "../limits.ts";
+import type { ChangeListener, Features } from "../../durable/shard/features.ts";
+import { StoredTellRuns } from "./stored_tell_runs.ts";
+import { deliveryFailed } from "../../durable/delivery/delivery_retries.ts";
+import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import { refuseAddresses } from "../message_addresses.ts";
+import type { Mailboxes } from "../routes.ts";
+
+/** The number of actors that are asked to stop between two yields to the event loop. */
+const STOPS_AT_A_TIME = 100;
+
+/**
+ * How many actors one ask may start, and how many starts in a row may fail before a key's mailbox ends. Only a failed
+ * start keeps an actor from taking its first message.
+ */
+export const FAILED_STARTS_MAX = 10;
+
+/** The options for sending to an actor that is addressed by kind and key. */
+export interface EntitySendOptions extends RemoteAskOptions, RelayOptions {
+  /** Called when the mailbox accepts a remote ask, so that its sender can be granted more credit. */
+  readonly admitted?: (() => void) | undefined;
+  /** Called with a remote ask once it is sent, and again if the ask is passed to the key's next actor. */
+  readonly opened?: ((ask: OpenAsk) => void) | undefined;
+  /**
+   * Set if a tell that a closed shard rejects is resent to the next owner. The callback receives the function that
+   * reports a failed resend.
+   */
+  readonly resent?: (reportLoss: ReportLoss) => void;
+}
+
+/** Reports a tell as a dead letter. `reason` is the result that the tell's sender gets. */
+export type ReportLoss = (reason: "timeout" | "aborted" | "closed") => void;
+
+/** The errors of asks that have waited in a mailbox, and go back to their senders because their key moves. */
+export const returnedAskErrors: WeakSet<object> = new WeakSet();
+
+/** Spawns the actor of an entity id. */
+type StartActor = (entityId: string) => Addr<AnyMessage>;
+
+/** Delivers messages to actors by key, and starts an actor when a message finds none running. */
+export class LoadedActors implements Mailboxes {
+  /** The `ctx.stopReason` of the actors that `close` drains. */
+  closeReason: "moved" | "shutdown" = "shutdown";
+  readonly #loaded: Map<string, Addr<AnyMessage>> = new Map();
+  readonly #startActor: StartActor;
+  readonly #onActorEnded: (entityId: string, end: Terminated) => void;
+  /** The actors that always run, each with its latest restart timer. */
+  readonly #singletons: Map<string, ClockTimer | undefined> = new Map();
+  #isClosed = false;
+  /** Whether each actor stops as soon as its mailbox is empty; see `retiring.ts`. */
+  #isRetiring = false;
+  #closing: Promise<void> | undefined;
+  /** After `close`: `Infinity` until the stop timeouts begin. */
+  #drainTimeout: number | undefined;
+  /** After `close`: the actors that still have messages to handle or to pass on. */
+  #undrained: Set<string> | undefined;
+  readonly #drained: PromiseWithResolvers<void> = Promise.withResolvers();
+
+  /**
+   * `start` spawns the actor of an entity id, or throws if its kind is not hosted. `ended` is called when an actor
+   * stops.
+   */
+  constructor(start: StartActor, ended: (entityId: string, end: Terminated) => void) {
+    this.#startActor = start;
+    this.#onActorEnded = ended;
+  }
+
+  /** The number of loaded actors. */
+  get size(): number {
+    return this.#loaded.size;
+  }
+
+  /** Whether closing has started, after which no actor is spawned. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Resolves after `close`, when each actor has stopped or was marked as drained. */
+  get drained(): Promise<void> {
+    return this.#drained.promise;
+  }
+
+  /** Records that an actor which is stopping has no messages left, although it may still have to pass replies back. */
+  markDrained(entityId: string): void {
+    if (this.#undrained?.delete(entityId) && this.#undrained.size === 0) this.#drained.resolve();
+  }
+
+  /**
+   * Asks an actor. If the actor ends before it takes the message, the key's next actor gets it, within the same
+   * timeout.
+   *
+   * If the handler fails with a `MessageError`, as from an ask of its own, the sender gets that error unwrapped. The
+   * exception is a "not-delivered" error of a handler that `hasEffects` which nothing undoes. That error stays wrapped,
+   * or the sender would take its own message for undelivered, resend it, and repeat those effects.
+   */
+  async send(
+    entityId: string,
+    message: AnyMessage,
+    options?: EntitySendOptions,
+    hasEffects = false,
+  ): Promise<unknown> {
+    let attemptOptions = options;
+    let sentAt: number | undefined;
+    for (let starts = 0;;) {
+      const known = this.running(entityId);
+      if (known === undefined) starts++;
+      const addr = known ?? this.find(entityId);
+      const cell = cellOf(addr)!;
+      const { runtime } = cell;
+      const home = this.homeOf(cell);
+      sentAt ??= runtime.scheduler.recentTime();
+      try {
+        return await (attemptOptions?.admitted === undefined
+          ? forwardAsk(cell, message, attemptOptions, home)
+          : askWithAdmission(addr, message, attemptOptions, home));
+      } catch (error) {
+        if (error instanceof MailboxClosedError && this.#mayResend(entityId, addr, home)) {
+          const { timeout = runtime.askTimeoutMs, wholeTimeout = timeout, signal } = options ?? {};
+          const leftMs = sentAt + timeout - runtime.clock.now();
+          attemptOptions = { ...options, timeout: leftMs, wholeTimeout, signal };
+          if (starts < FAILED_STARTS_MAX && leftMs >= 0) continue;
+        }
+        if (error instanceof MailboxClosedError && home?.isReturned) returnedAskErrors.add(error);
+        if (error instanceof AskTimeoutError && error.started) {
+          this.timedOut(entityId, options?.timeout ?? error.timeoutMs);
+        }
+        if (!(error instanceof ActorFailedError && error.cause instanceof MessageError)) throw error;
+        throw hasEffects && error.cause.outcome === "not-delivered" ? error : error.cause;
+      }
+    }
+  }
+
+  /** Called when an ask times out after its handler may have started. */
+  timedOut(_entityId: string, _timeoutMs: number): void {}
+
+  async doSend(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<SendResult> {
+    for (;;) {
+      const addr = this.find(entityId);
+      const cell = cellOf(addr)!;
+      const home = this.homeOf(cell);
+      const result = await doSendResendable(cell, message, options, home);
+      if (result !== "closed") return result;
+      if (this.#isClosed && options?.resent !== undefined) {
+        options.resent((reason) => cell.deadLetter(message, reason));
+        return result;
+      }
+      const hasSuccessor = this.#mayResend(entityId, addr, home);
+      // After a shutdown of the system, the next actor cannot start, and `find` throws.
+      if (!hasSuccessor || this.findUnlessClosed(entityId) === undefined) cell.deadLetter(message, result);
+      if (hasSuccessor) continue;
+      cell.reportDrop(message, result);
+      return result;
+    }
+  }
+
+  trySend(entityId: string, message: AnyMessage): TrySendResult {
+    const cell = cellOf(this.find(entityId))!;
+    return forwardTrySend(cell, message, this.homeOf(cell));
+  }
+
+  /** The mailbox of a running actor, if that mailbox passes to the key's next actor. */
+  protected homeOf(_cell: Cell): KeyMailbox | undefined {
+    return undefined;
+  }
+
+  /** Whether a message that `addr` has refused goes to the key's next actor. */
+  #mayResend(entityId: string, addr: Addr<AnyMessage>, home: KeyMailbox | undefined): boolean {
+    if (this.#isClosed || home?.hasEnded) return false;
+    // A retiring actor turns its waiting senders away.
+    return this.#isRetiring || this.#loaded.get(entityId) !== (home?.owner.addr ?? addr);
+  }
+
+  /** Returns the address of an actor, starting it if necessary. */
+  find(entityId: string): Addr<AnyMessage> {
+    const known = this.running(entityId);
+    if (known !== undefined) return known;
+    if (this.#isClosed) throw mailboxClosedError(entityId, ENTITIES_CLOSED);
+    const addr = this.#startActor(entityId);
+    this.#loaded.set(entityId, addr);
+    cellOf(addr)!.onClosed(this.#removeEndedActor);
+    if (this.#isRetiring) this.#drainOnceStarted(cellOf(addr)!);
+    return addr;
+  }
+
+  /** Drains a new actor once it has its first message. While it waits for its predecessor, it collects more. */
+  async #drainOnceStarted(cell: Cell): Promise<void> {
+    await cell.options[STARTS_AFTER]?.();
+    this.#requestDrain(cell);
+  }
+
+  /**
+   * Adds an actor that has taken over the mailbox of `previous`. It only drains that mailbox after `close`, or if the
+   * key has a newer actor, as it may during a drain of `previous`.
+   */
+  protected replace(entityId: string, previous: Cell, next: Cell): void {
+    const isNewest = this.has(entityId, previous.addr);
+    if (isNewest) this.#loaded.set(entityId, next.addr);
+    next.onClosed(this.#removeEndedActor);
+    if (this.#isClosed || this.#isRetiring) this.#requestDrain(next);
+    else if (!isNewest) next.requestStop("stopped", { drain: true });
+  }
+
+  /** The address of an actor, if it is running. */
+  running(entityId: string): Addr<AnyMessage> | undefined {
+    const known = this.#loaded.get(entityId);
+    return known?.isAlive ? known : undefined;
+  }
+
+  /** Whether `addr` is the actor of `entityId` here. An actor that is stopping still counts. */
+  has(entityId: string, addr: unknown): boolean {
+    return this.#loaded.get(entityId) === addr;
+  }
+
+  /** Stops an actor before its idle timeout, unless it has something to do. */
+  unload(entityId: string): void {
+    const addr = this.running(entityId);
+    if (addr !== undefined) stopIfIdle(cellOf(addr)!);
+  }
+
+  /**
+   * Removes an actor that has ended. All actors share this callback, which saves a closure for each, so it derives the
+   * entity id from the actor's id, `/<entity id>`.
+   */
+  readonly #removeEndedActor = (end: Terminated): void => {
+    const { addr } = end;
+    const entityId = addr.id.slice(1);
+    if (this.#loaded.get(entityId) === addr) {
+      this.#loaded.delete(entityId);
+      this.markDrained(entityId);
+    }
+    this.#onActorEnded(entityId, end);
+  };
+
+  /** The ids of the actors that have not ended. */
+  ids(): string[] {
+    return [...this.#loaded.keys()];
+  }
+
+  /** Whether an actor has started and not ended. One that is stopping still counts. */
+  isLoaded(entityId: string): boolean {
+    return this.#loaded.has(entityId);
+  }
+
+  /**
+   * The ids of the actors that this node holds. `ExclusiveActors` overrides it to add those that are still moving here.
+   */
+  heldIds(): string[] {
+    return this.ids();
+  }
+
+  /** Whether an id is among `heldIds`. */
+  holds(entityId: string): boolean {
+    return this.isLoaded(entityId);
+  }
+
+  /** Starts an actor, and restarts it whenever it stops. The backoff resets after a long run. */
+  keepRunning(entityId: string, clock: Clock): void {
+    this.#singletons.set(entityId, undefined);
+    const start = (failuresBefore: number): void => {
+      const addr = this.findUnlessClosed(entityId);
+      const startedAt = clock.now();
+      addr?.closed.then(() => {
+        if (this.#isClosed || this.#isRetiring) return;
+        const failures = clock.now() - startedAt > RETRY.maxMs ? 1 : failuresBefore + 1;
+        this.#singletons.set(entityId, clock.schedule(backoffMs(failures, RETRY), () => start(failures)));
+      });
+    };
+    start(0);
+  }
+
+  /** Like `find`, but returns undefined after `close`, or if the actor system has shut down. */
+  findUnlessClosed(entityId: string): Addr<AnyMessage> | undefined {
+    if (this.#isClosed) return undefined;
+    try {
+      return this.find(entityId);
+    } catch (error) {
+      if (error instanceof SystemClosedError) return undefined;
+      throw error;
+    }
+  }
+
+  /**
+   * Refuses new actors, drains the running ones, and resolves when they have stopped. Their stop timeouts begin after
+   * `extraMs`.
+   */
+  close(context: RouterContext, extraMs = 0): Promise<void> {
+    return this.#closing ??= this.#close(context, extraMs).finally(this.#drained.resolve);
+  }
+
+  /**
+   * Drains the running actors with the given `timeout`, and resolves when their mailboxes are handled. A message can
+   * still start another actor, which drains too.
+   */
+  protected async drainAndStayOpen({ clock }: RouterContext, timeout: number | undefined): Promise<void> {
+    if (this.#isClosed) return await this.drained;
+    this.#isRetiring = true;
+    this.#drainTimeout = timeout;
+    for (const pause of this.#singletons.values()) pause?.cancel();
+    const handled: Promise<void>[] = [];
+    for (const addr of [...this.#loaded.values()]) {
+      const cell = cellOf(addr)!;
+      if (cell.terminated !== undefined) continue;
+      const home = this.homeOf(cell);
+      this.#requestDrain(cell);
+      if (handled.push(lastOwnerEnded(cell, home)) % STOPS_AT_A_TIME === 0) await clock.yield();
+    }
+    await Promise.all(handled);
+  }
+
+  /** Stops all actors without waiting for their handlers or their mailboxes. */
+  abandon(): void {
+    this.#isClosed = true;
+    for (const addr of [...this.#loaded.values()]) cellOf(addr)!.giveUp();
+  }
+
+  async #close(context: RouterContext, extraMs: number): Promise<void> {
+    this.#isClosed = true;
+    this.#undrained = new Set(this.#loaded.keys());
+    for (const pause of this.#singletons.values()) pause?.cancel();
+    if (extraMs > 0 && this.size > 0) await waitAtMost(context.clock, extraMs, this.#drain(context, Infinity));
+    await this.#drain(context);
+  }
+
+  async #drain({ clock }: RouterContext, timeout?: number): Promise<void> {
+    this.#drainTimeout = timeout;
+    // An actor may pass its mailbox to another one meanwhile.
+    do {
+      const stopped: Promise<unknown>[] = [];
+      for (const addr of [...this.#loaded.values()]) {
+        this.#requestDrain(cellOf(addr)!);
+        // Yield periodically, because stopping thousands of actors in one turn would block the event loop.
+        if (stopped.push(addr.closed) % STOPS_AT_A_TIME === 0) await clock.yield();
+      }
+      await Promise.all(stopped);
+    } while (this.size > 0);
+  }
+
+  #requestDrain(cell: Cell): void {
+    const wasAlive = cell.isAlive;
+    cell.requestStop("stopped", { drain: true, timeout: this.#drainTimeout });
+    if (wasAlive) cell.loop.stop!.hostReason = this.closeReason;
+  }
+}
+
+/** Resolves when an actor has ended, and so has each one that has taken over its mailbox. */
+async function lastOwnerEnded(cell: Cell, home: KeyMailbox | undefined): Promise<void> {
+  await cell.closed;
+  while (home !== undefined && home.owner.terminated === undefined) await home.owner.closed;
+}
+
+/** The loaded durable actors. They reply after their commit, and are told which messages have no waiting caller. */
+export class DurableActors extends LoadedActors {
+  readonly #deferReply: Features["deferReply"];
+  readonly #host: EntityHost;
+
+  constructor(
+    start: (entityId: string) => Addr<AnyMessage>,
+    ended: (entityId: string) => void,
+    { deferReply, host }: { readonly deferReply: Features["deferReply"]; readonly host: EntityHost },
+  ) {
+    super(start, ended);
+    this.#deferReply = deferReply;
+    this.#host = host;
+  }
+
+  override send(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<unknown> {
+    refuseAddresses(entityId, message);
+    const reply = super.send(entityId, message, options);
+    if (options?.admitted !== undefined) this.#watchRemoteAsk(entityId, reply, options);
+    return this.#deferReply(reply);
+  }
+
+  override timedOut(entityId: string, timeoutMs: number): void {
+    const { gate, workload, clock } = this.#host;
+    const addr = this.running(entityId);
+    // Tell the load shedder that slow commits caused the timeout, in two cases: the actor has uncommitted writes, or it
+    // is idle, because a read also waits for commits. An actor that is busy may just have a slow handler.
+    if (gate.hasTurnsOf(entityId) || (addr !== undefined && !cellOf(addr)!.isBusy)) {
+      workload.timedOutAtGate(clock, timeoutMs);
+    }
+  }
+
+  /**
+   * Counts a remote ask as timed out if it is cancelled shortly before its timeout. The caller's timer can fire before
+   * the timer on this node, and the ask then ends here as a cancellation.
+   */
+  #watchRemoteAsk(entityId: string, reply: Promise<unknown>, { timeout = Infinity, signal }: SendOptions): void {
+    const { clock } = this.#host;
+    const nearlyTimedOutAt = clock.now() + OVERLOAD.nearly * timeout;
+    reply.catch(() => {
+      if (signal?.aborted && clock.now() >= nearlyTimedOutAt) this.timedOut(entityId, timeout);
+    });
+  }
+
+  override doSend(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<SendResult> {
+    refuseAddresses(entityId, message);
+    const mayWait = (options?.timeout ?? Infinity) === Infinity && options?.signal === undefined;
+    const { size } = this;
+    const sent = super.doSend(entityId, markUnawaited(message), options);
+    const started = mayWait && this.size > size ? this.running(entityId) : undefined;
+    const paced = started && this.#host.workload.paceTell(cellOf(started)!, this.#host.gate);
+    return paced === undefined ? sent : sent.finally(() => paced);
+  }
+
+  override trySend(entityId: string, message: AnyMessage): TrySendResult {
+    refuseAddresses(entityId, message);
+    return super.trySend(entityId, markUnawaited(message));
+  }
+}
+
+/** The loaded in-memory actors. They store no replies, so they receive messages without their idempotency keys. */
+export abstract class InMemoryActors extends LoadedActors {
+  readonly #changes: ChangeListener;
+  readonly #emit: RouterContext["emit"];
+  readonly #storedTells: StoredTellRuns;
+
+  constructor(context: RouterContext, start: StartActor, ended: (entityId: string, end: Terminated) => void) {
+    super(start, ended);
+    this.#changes = context.features.changes;
+    this.#emit = context.emit;
+    this.#storedTells = new StoredTellRuns(context.clock);
+  }
+
+  override send(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<unknown> {
+    if (isRepeat(message)) return Promise.reject(repeatRefusedError(entityId, message));
+    const hasEffects = !isQuery(message);
+    // Notify the subscribers of the change before the message is handled. That is safe, because any query that the
+    // notification triggers is queued behind the message.
+    if (hasEffects) this.#changes.changed(entityId);
+    if (message instanceof Delivery && message.origin.kind === "tell") {
+      if (message.origin.isGivenUp) return Promise.resolve(DELETE_TELL);
+      const send = (options: EntitySendOptions) => this.#sendStoredTell(entityId, message, options);
+      const delivery = { name: nameOfTell(message.origin), entityId, messageType: message.type, send };
+      return this.#storedTells.deliver(delivery, options ?? {});
+    }
+    return super.send(entityId, unwrap(message), options, hasEffects);
+  }
+
+  override close(context: RouterContext, extraMs?: number): Promise<void> {
+    this.#storedTells.close();
+    return super.close(context, extraMs);
+  }
+
+  protected override drainAndStayOpen(context: RouterContext, timeout: number | undefined): Promise<void> {
+    this.#storedTells.close();
+    return super.drainAndStayOpen(context, timeout);
+  }
+
+  /**
+   * Delivers a stored tell, and replies `DELETE_TELL` once the handler has ended, so that the sender's shard deletes
+   * it. A `Rejection` counts as handled, and is reported here.
+   *
+   * A `MessageError` from the handler is passed on unwrapped, and so does not count as a handler failure. An outage of
+   * something that the handler asks therefore does not use up the tell's `tries`.
+   */
+  async #sendStoredTell(entityId: string, { message }: Delivery, options: EntitySendOptions): Promise<unknown> {
+    try {
+      await super.send(entityId, message, options);
+    } catch (error) {
+      if (!isRejection(error)) throw error;
+      const about = { source: "tell", messageType: message.type, tries: 1, isRetried: false, error } as const;
+      this.#emit(deliveryFailed(entityId, about));
+    }
+    return DELETE_TELL;
+  }
+
+  override doSend(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<SendResult> {
+    if (isRepeat(message)) return Promise.reject(repeatRefusedError(entityId, message));
+    return super.doSend(entityId, unwrap(message), options);
+  }
+
+  override trySend(entityId: string, message: AnyMessage): TrySendResult {
+    return super.trySend(entityId, unwrap(message));
+  }
+}
+
+/** Whether a call with an idempotency key may have been handled before. */
+function isRepeat(received: AnyMessage): boolean {
+  return received instanceof Delivery && received.origin.kind === "key" && received.origin.isRepeat === true;
+}
+
+function repeatRefusedError(entityId: string, { type }: AnyMessage): Error {
+  const text = `Cannot repeat "${type}": an in-memory actor does not know whether it has handled it`;
+  return withCode("repeat-refused", new HandlerAbandonedError(text, { target: `/${entityId}`, messageType: type }));
+}
+
+function unwrap(received: AnyMessage): AnyMessage {
+  return received instanceof Delivery ? received.message : received;
+}
+
+/** Creates the error for a message to an actor that cannot be reached. */
+export function mailboxClosedError(entityId: string, why: string): MailboxClosedError {
+  return new MailboxClosedError(`Cannot send to /${entityId}: ${why}`, { target: `/${entityId}`, messageType: "" });
+}
+
+/** Asks an actor, and calls `options.admitted` once the mailbox has accepted the message. */
+async function askWithAdmission(
+  addr: Addr<AnyMessage>,
+  message: AnyMessage,
+  options: EntitySendOptions,
+  home: KeyMailbox | undefined,
+): Promise<unknown> {
+  const { timeout = Infinity, signal, admitted } = options;
+  signal?.throwIfAborted();
+  const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+  const open = askActor(addr, message, timeout, { admitted: admitted!, replied: resolve, failed: reject }, home);
+  options.opened?.(open);
+  const removeAbortListener = signal && onAbort(signal, () => open.cancel(signal.reason));
+  try {
+    return await promise;
+  } finally {
+    removeAbortListener?.();
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * The stage of a close in which the actors by key stop, while everything that they may call is still open.
+ *
+ * A kind that no other node can take _retires_: it stays reachable for the actors of this process. A message of theirs
+ * starts an actor, which stops once its mailbox is empty. Stored tells stay in the store. Other senders are refused.
+ * @module
+ */
+
+import type { SendOptions } from "../../actor/addr.ts";
+import type { ClockTimer } from "../../base/clock.ts";
+import { SHUTDOWN_TIMEOUT_MS } from "../../base/limits.ts";
+import { onAbort } from "../../base/waiting/abort_listeners.ts";
+import { waitAtMost } from "../../base/waiting/delay.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import { handlerMsOf } from "../../actor/runtime/life/drain.ts";
+import { ENTITIES_CLOSED } from "../../actor/runtime/reporting/disposal.ts";
+import { currentSender } from "../../actor/runtime/sending/sender.ts";
+import { Delivery } from "../delivery.ts";
+import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { ExclusiveActors } from "./exclusive_actors.ts";
+import { mailboxClosedError } from "./loaded_actors.ts";
+import type { Mailboxes } from "../routes.ts";
+
+/** An actor may save to another actor by key, which then has to save too. Steady traffic must not hold a close up. */
+const ROUNDS_MAX = 3;
+
+/** The time in milliseconds for saves if the timeout is short or used up. Some platforms allow only 5 s. */
+const WAIT_MIN_MS = 3_000;
+
+/** The time in milliseconds that an overdue handler has to react to its signal, before it is abandoned. */
+const ABORT_GRACE_MS = 250;
+
+/** What a router closes in this stage. */
+export interface Retirement {
+  /** Returns the current shards of the kinds that retire. */
+  readonly actors: () => readonly ExclusiveActors[];
+  /** The drains of the kinds that move to other nodes. */
+  readonly moves?: readonly Promise<unknown>[];
+  /** Refuses further calls from outside to the durable actors, and resolves when their running handlers have ended. */
+  readonly shutOut: () => Promise<unknown>;
+}
+
+/** Stops the actors by key, and waits for them within the close's timeout. Returns undefined if none is running. */
+export function retire(context: RouterContext, { actors, moves = [], shutOut }: Retirement): Promise<void> | undefined {
+  const { clock, deadline } = context;
+  const isAnyLoaded = (): boolean => actors().some(({ size }) => size > 0);
+  const drain = (): Promise<unknown> => Promise.all(actors().map((each) => each.retire()));
+  const firstRound = Promise.all([drain(), ...moves]);
+  if (moves.length === 0 && !isAnyLoaded()) return undefined;
+  const timeoutMs = deadline.leftMs ?? SHUTDOWN_TIMEOUT_MS;
+  const handlerMs = handlerMsOf(timeoutMs) - ABORT_GRACE_MS;
+  let timer: ClockTimer = clock.schedule(handlerMs, checkHandlers);
+  let isOver = false;
+
+  function checkHandlers(): void {
+    const leftMs = Math.min(...actors().map((each) => each.abortOverdue(handlerMs, ABORT_GRACE_MS)));
+    // After this stage, only the handlers that are running keep their limit.
+    if (isOver && leftMs === Infinity) return;
+    timer = clock.schedule(Math.max(ABORT_GRACE_MS, Math.min(handlerMs, leftMs)), checkHandlers);
+  }
+
+  async function runRounds(): Promise<void> {
+    await firstRound;
+    // Calls from outside would keep starting actors, whose saves would come too late.
+    if (!isOver) await shutOut();
+    for (let round = 1; round < ROUNDS_MAX && !isOver && isAnyLoaded(); round++) await drain();
+  }
+
+  const ended = runRounds().finally(() => timer.cancel());
+  return waitAtMost(clock, Math.max(WAIT_MIN_MS, timeoutMs), ended).then(() => {
+    isOver = true;
+    if (!isAnyLoaded()) timer.cancel();
+  });
+}
+
+/** Lets only the actors of this process reach `mailboxes`. Stored tells get through if the kind is durable. */
+export function forOwnActors(mailboxes: Mailboxes, isDurable: boolean): Mailboxes {
+  return {
+    send(entityId, message, options) {
+      if (isStoredTell(message)) return isDurable ? mailboxes.send(entityId, message, options) : untilAborted(options);
+      if (isFromActor(options)) return mailboxes.send(entityId, message, options);
+      return Promise.reject(mailboxClosedError(entityId, ENTITIES_CLOSED));
+    },
+    doSend: (entityId, message, options) =>
+      isFromActor(options) ? mailboxes.doSend(entityId, message, options) : Promise.resolve("closed"),
+    trySend: (entityId, message) => isFromActor() ? mailboxes.trySend(entityId, message) : "closed",
+  };
+}
+
+function isFromActor(options?: SendOptions): boolean {
+  return currentSender(options?.signal) !== undefined;
+}
+
+function isStoredTell(message: AnyMessage): boolean {
+  return message instanceof Delivery && message.origin.kind === "tell";
+}
+
+/** Keeps a stored tell waiting until its shard ends. A refusal would be logged as a failed delivery, and retried. */
+function untilAborted({ signal }: SendOptions = {}): Promise<never> {
+  return new Promise((_resolve, reject) => {
+    signal?.throwIfAborted();
+    if (signal !== undefined) onAbort(signal, () => reject(signal.reason));
+  });
+}

@@ -1,0 +1,46 @@
+/**
+ * How messages reach actors by key, within this process or across a cluster. An actor's `entityId` is its kind and key.
+ * @module
+ */
+
+import type { SendOptions, SendResult, TrySendResult } from "../actor/addr.ts";
+import type { AnyMessage } from "../actor/message.ts";
+
+/** The mailboxes of a group of actors. The methods are those of an address, with the actor as their first argument. */
+export interface Mailboxes {
+  send(entityId: string, message: AnyMessage, options?: SendOptions): Promise<unknown>;
+  doSend(entityId: string, message: AnyMessage, options?: SendOptions): Promise<SendResult>;
+  trySend(entityId: string, message: AnyMessage): TrySendResult;
+  /** In a cluster: the node that gets the messages to an actor now, as far as this node knows. */
+  ownerOf?(entityId: string): string | undefined;
+  /** In a cluster: why an actor cannot be reached now, if this node knows a reason. */
+  obstacleTo?(entityId: string): unknown;
+}
+
+/** Finds the {@linkcode Mailboxes} through which an actor is reached. */
+export interface Routes {
+  /** @throws {MailboxClosedError} If no process can host the actor's kind. */
+  to(entityId: string): Mailboxes;
+}
+
+/**
+ * A request that only the process with an actor's shard can perform, such as a repair. It travels there as JSON. Only
+ * the feature that sent it interprets its other fields.
+ */
+export interface Operation {
+  readonly name: string;
+  /** The ids of the receipts of a repair that may be resent; see `receipts.ts`. */
+  readonly receipts?: readonly string[] | undefined;
+}
+
+/**
+ * An internal option of the calls that change a queue. Its value is the routes through which the call is sent, such as
+ * those of an HTTP request; see `entities/request_scope.ts`.
+ */
+export const ROUTES_OVERRIDE: unique symbol = Symbol("via");
+
+/** Routes that carry operations as well as messages. */
+export interface OperationRoutes extends Routes {
+  /** Performs an operation on the node that has the shard of `entityId`. */
+  operate<O extends Operation>(entityId: string, operation: O, options?: SendOptions): Promise<unknown>;
+}

@@ -1,0 +1,38 @@
+// How the limit of the heap is read on each runtime. Each case needs a process, because the limit is read only once.
+
+import { assertEquals } from "@std/assert";
+import { needs } from "../../../support/permissions.ts";
+
+needs("run");
+
+const HEAP = new URL("../../../../src/durable/memory/heap.ts", import.meta.url);
+
+/** The old space in MB, if the runtime reports a limit of 1,000 MB, of which 100 are used and 800 are available. */
+async function oldSpaceOn(runtime: "Deno" | "Node.js" | "Bun", ...execArgv: string[]): Promise<number> {
+  const code = `
+    import { heapLimits } from "${HEAP}";
+    const [MB, { Deno }] = [2 ** 20, globalThis];
+    const statistics = { heap_size_limit: 1000 * MB, used_heap_size: 100 * MB, total_available_size: 800 * MB };
+    const modules = {
+      getHeapStatistics: () => statistics,
+      totalmem: () => 1024 * MB,
+    };
+    const process = ${JSON.stringify({ isBun: runtime === "Bun", execArgv, env: {} })};
+    Object.defineProperty(globalThis, "process", { value: { ...process, getBuiltinModule: () => modules } });
+    if (${runtime !== "Deno"}) delete globalThis.Deno;
+    const { oldSpace } = heapLimits();
+    globalThis.Deno ??= Deno;
+    console.log(String(oldSpace / MB));`;
+  const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["eval", code], stderr: "inherit" }).output();
+  return Number(new TextDecoder().decode(stdout));
+}
+
+Deno.test("heapLimits() starts from the reported limit on Deno, and from the available size on Bun", async () => {
+  assertEquals([await oldSpaceOn("Deno"), await oldSpaceOn("Bun")], [1_000 - 96, 900 - 48]);
+});
+
+Deno.test("heapLimits() follows --max-old-space-size on Node.js, unless a percentage overrides it", async () => {
+  const size = "--max-old-space-size=990";
+  assertEquals(await oldSpaceOn("Node.js", size), 990);
+  assertEquals(await oldSpaceOn("Node.js", size, "--max-old-space-size-percentage=90"), 1_000 - 48);
+});
