@@ -4,6 +4,7 @@
  */
 
 import { LEASE_MS, TRY_SEND_BUFFER_MS } from "../keyed/limits.ts";
+import type { Backoff } from "../base/waiting/backoff.ts";
 
 /**
  * Once a process has this many loaded actors, further ones are unloaded after only {@linkcode OVER_LIMIT_IDLE_MS}, so
@@ -106,20 +107,58 @@ export const MOVE_STOP_TIMEOUT_MS: number = LEASE_MS + TRY_SEND_BUFFER_MS;
  */
 export const MOVE_PAUSES_MS: readonly number[] = [1_000, 3_000];
 
-/** The maximum number of steps named in one log line. */
-export const NAMED_STEPS_MAX = 5;
-
-/** Store errors mention an event loop lag of at least `minMs` for the next `keptMs`, which outlasts a lease. */
-export const LAG_REPORT = { minMs: 1_000, keptMs: 15_000 } as const;
-
-/** The minimum time for which an event loop lag stays visible in metrics: the usual export interval. */
-export const LAG_WINDOW_MS = 60_000;
-
 /** How often a shard that blocks new async handlers looks for actors that a running handler is waiting for. */
 export const PAUSE_CHECK_MS = 10;
 
+/** After this many loads in one turn, a handler is reported as reading one row at a time, and rows are prefetched. */
+export const LOADS_BEFORE_WARNING = 10;
+
 /**
- * After its timeout, `close` gives up on the store and on other nodes when this many checks in a row have found no
- * progress. A second is several round trips to a distant server, and fits into the grace period of any platform.
+ * The length from which an actor, call or tell counts towards a memory limit. Smaller ones are limited only by count.
  */
-export const CLOSE_STALL = { checks: 4, checkMs: 250 } as const;
+export const LARGE_LENGTH = 8_192;
+
+/** How many replies or deliveries are processed before yielding to the event loop. They take a few milliseconds. */
+export const ROWS_PER_MACROTASK = 50;
+
+/**
+ * The length up to which an event-sourced state counts as small. Such a state is so cheap to encode that it is audited
+ * after every load, and gets a snapshot whenever an event adds a field.
+ */
+export const SMALL_STATE_LENGTH = 4_096;
+
+/** The maximum number of timers and actor-to-actor messages that are delivered concurrently. */
+export const DELIVERIES_MAX = 1_000;
+
+/** How long a program may take to host a kind before the kind's pending timers and tells are reported. */
+export const HOSTING_GRACE_MS = 5_000;
+
+/** The timeout after which a message between actors on different nodes is retried. */
+export const DELIVERY_TIMEOUT_MS = 30_000;
+
+/** How long a list query waits by default for the `run` table's backfill: enough for about 100,000 workflows. */
+export const INDEX_WAIT_MS = 60_000;
+
+/** The backoff with which a list query polls for the end of a backfill. */
+export const INDEX_POLL: Backoff = { minMs: 10, maxMs: 500 };
+
+/** The renewal interval of a follower's lease, and so the longest delay of an event whose push was lost. */
+export const FOLLOW_RENEW_MS = 5_000;
+
+/** The retry backoff of a follower when the followed actor's owner does not respond. */
+export const FOLLOW_RETRY: Backoff = { minMs: 50, maxMs: 1_000 };
+
+/** The maximum JSON length of a presence value. It is small because each change is broadcast to all present. */
+export const PRESENCE_LENGTH_MAX = 1_024;
+
+/** The maximum number of entries in an actor's presence list. Further entries are only counted. */
+export const PRESENCE_ENTRIES_MAX = 1_000;
+
+/** The minimum interval between two broadcasts of an actor's presence list. */
+export const PRESENCE_GAP_MS = 100;
+
+/** The interval at which a gateway reports its connected browser tabs to an actor's owner. */
+export const TAB_REPORT_MS = 5_000;
+
+/** The maximum length of an error message that is stored with a workflow. A few lines say what went wrong. */
+export const ERROR_LENGTH_MAX = 2_000;

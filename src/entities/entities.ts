@@ -23,7 +23,7 @@ import { type Followed, type FollowOptions, followStream } from "../durable/feed
 import { type Published, publishedStream } from "../durable/feed/published.ts";
 import { type AtOptions, EntityAddress, type EntityRef, REQUEST_HASH } from "../keyed/entity_ref.ts";
 import type { InMemoryOptions, Movable } from "../keyed/actors/in_memory_kind.ts";
-import type { RunningKey } from "../durable/shard/entity_router.ts";
+import type { RunningKey } from "../keyed/router.ts";
 import type { Projection, ProjectionContext, ProjectionSpec, ToldOf } from "../durable/projection/projection.ts";
 import { isIndexRange, type ListedActor } from "../durable/index/query.ts";
 import type { IndexRange } from "../durable/index/range.ts";
@@ -37,7 +37,7 @@ import type { Inspector, Trouble } from "../durable/repair/inspector.ts";
 import { scheduleRef } from "../workflow/schedule/ref.ts";
 import type { Schedule } from "../workflow/schedule/schedule.ts";
 import type { Store, StoredProjection } from "../store/store.ts";
-import { entityIdOf } from "../store/turn.ts";
+import { entityIdOf } from "../keyed/entity_id.ts";
 import type { WorkflowCode } from "../workflow/api/code.ts";
 import type { WorkflowWithCode } from "../workflow/api/declare.ts";
 import type { WorkflowOptions, WorkflowRef } from "../workflow/api/kind.ts";

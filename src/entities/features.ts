@@ -19,12 +19,12 @@ import { isIndexRead } from "../durable/index/protocol.ts";
 import { ShardIndexes } from "../durable/index/shard_indexes.ts";
 import { isQueueOperation, queuesIn, ShardQueues } from "../workflow/queue/shard_queues.ts";
 import { isActorOperation, performActorOperation, performOnReceipt } from "../durable/repair/perform.ts";
-import { keyOf, kindOf } from "../store/turn.ts";
+import { keyOf, kindOf } from "../keyed/entity_id.ts";
 import { Activations } from "../workflow/code/activations.ts";
 import { readReply } from "../workflow/journal/watchers.ts";
 import type { WorkflowOperation } from "../workflow/run/operations.ts";
 import { StartOrder } from "../workflow/run/start_order.ts";
-import { workflowsIn } from "../workflow/run/workflows.ts";
+import { workflowsIn } from "../workflow/run/workflows_in.ts";
 
 /** Creates the hooks through which the shards of one `Entities` call the features that are built on them. */
 export function featuresOf(publisher: Publisher, router: () => EntityRouter, clock: Clock): Features {

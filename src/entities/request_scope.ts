@@ -9,13 +9,14 @@
 
 import type { SendOptions } from "../actor/addr.ts";
 import type { AnyMessage } from "../actor/message.ts";
-import { textHash } from "../durable/actor/messages/turn_result.ts";
+import { textHash } from "../keyed/text_hash.ts";
 import { Delivery } from "../keyed/delivery.ts";
 import { OPERATION_TIMEOUT_MS } from "../keyed/limits.ts";
 import { needsReceipt, type ReadReceipt, type Receipt, type StoreReceipt } from "../durable/repair/receipts.ts";
 import { type Mailboxes, type Operation, type OperationRoutes, ROUTES_OVERRIDE } from "../keyed/routes.ts";
 import { REQUEST_ID_PREFIX, REQUEST_KEPT_MS } from "../store/receipt_ids.ts";
-import { entityIdOf, kindOf, SCHEDULE_KIND } from "../store/turn.ts";
+import { SCHEDULE_KIND } from "../store/turn.ts";
+import { entityIdOf, kindOf } from "../keyed/entity_id.ts";
 import { SUMMARY_REQUEST } from "../workflow/journal/requests.ts";
 import type { WorkflowOperation } from "../workflow/run/operations.ts";
 

@@ -3,7 +3,8 @@
  * without durable actors do not load it.
  * @module
  */
-export { contentHash, textHash } from "../durable/actor/messages/turn_result.ts";
+export { contentHash } from "../durable/actor/messages/turn_result.ts";
+export { textHash } from "../keyed/text_hash.ts";
 export { StoredWorkflows } from "./caller/reads.ts";
 export { codeOf } from "../keyed/error_codes.ts";
 export { EntityAddress, REQUEST_HASH } from "../keyed/entity_ref.ts";
@@ -18,11 +19,11 @@ export { resetItem } from "../durable/feed/stream.ts";
 export { Subscriber } from "../durable/feed/published.ts";
 export { type EntitiesInternals, internalsOf } from "./internals.ts";
 export { checkKey, entity } from "../keyed/kind.ts";
-export { PRESENCE_ENTRIES_MAX, PRESENCE_GAP_MS, PRESENCE_LENGTH_MAX, TAB_REPORT_MS } from "../keyed/limits.ts";
+export { PRESENCE_ENTRIES_MAX, PRESENCE_GAP_MS, PRESENCE_LENGTH_MAX, TAB_REPORT_MS } from "../durable/limits.ts";
 export { CHECKS_INPUT, WHEN_CAUGHT_UP } from "../workflow/client/ref.ts";
 export { checkOutputKey, outputTimerOf } from "../workflow/output/actor.ts";
 export { REQUEST_KEPT_MS } from "../store/receipt_ids.ts";
-export { entityIdOf, kindOf } from "../store/turn.ts";
+export { entityIdOf, kindOf } from "../keyed/entity_id.ts";
 export { GATEWAY_REPLY_FORMAT } from "../sharding/routing/json_callers.ts";
 export type { EveryField } from "../keyed/optional.ts";
 export { POSTPONED, StoreError } from "../keyed/errors.ts";
@@ -48,7 +49,7 @@ export type { IndexRange } from "../durable/index/range.ts";
 export type { IndexValue } from "../store/index_keys.ts";
 export type { QueueDetails } from "../workflow/queue/client.ts";
 export { QUEUE_KIND } from "../workflow/queue/messages.ts";
-export { DELAY_MAX_MS } from "../keyed/limits.ts";
+export { DELAY_MAX_MS } from "../workflow/limits.ts";
 export { compareText } from "../keyed/key_range.ts";
 export { FAILING_FIRST } from "../durable/repair/inspect.ts";
 export { timerNameOf } from "../durable/repair/operations.ts";

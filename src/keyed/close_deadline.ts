@@ -7,7 +7,7 @@
 import type { Clock } from "../base/clock.ts";
 import { Delay, waitAtMost } from "../base/waiting/delay.ts";
 import { warn } from "../base/log.ts";
-import { CLOSE_STALL } from "../durable/limits.ts";
+import { CLOSE_STALL } from "./limits.ts";
 
 /** Describes something outside this process that `close()` waits for. */
 export interface ExternalWait {

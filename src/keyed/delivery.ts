@@ -4,7 +4,7 @@
  */
 
 import type { AnyMessage } from "../actor/message.ts";
-import { idOf, type TellId, type TimerRow, type Turn } from "../store/turn.ts";
+import { idOf, type TellId } from "./tell_id.ts";
 
 /** The source of a message that must be handled only once. */
 export type Origin =
@@ -25,10 +25,10 @@ export type Origin =
   /** A timer of the actor itself is due. With `isGivenUp`, the timer has used up its attempts, and is only deleted. */
   | {
     readonly kind: "timer";
-    readonly timer: Pick<TimerRow, "name" | "dueAt">;
+    readonly timer: { readonly name: string; readonly dueAt: number };
     readonly isGivenUp?: boolean;
-    /** Adds the receipts of the repair that drops the timer. Timers never leave their node. */
-    readonly withReceipts?: (turn: Turn) => unknown;
+    /** Adds the receipts of the repair that drops the timer to its `Turn`. Timers never leave their node. */
+    withReceipts?(turn: object): unknown;
   }
   | TellOrigin;
 

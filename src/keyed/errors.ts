@@ -5,7 +5,7 @@
 
 import { CinemaError } from "../actor/errors/errors.ts";
 import { brand } from "../base/platform/brand.ts";
-import { MessageError } from "../actor/errors/message_errors.ts";
+import { MailboxFullError, MessageError } from "../actor/errors/message_errors.ts";
 
 /**
  * Thrown when a turn could not be committed; `cause` says why. The message had no effect on the actor, and is safe to
@@ -202,3 +202,30 @@ export class NoRoom extends Error {}
  * `durable/crashes/crash_backoff.ts`.
  */
 export const POSTPONED = "The message is postponed";
+
+/** This node has lost the shard. Messages whose turns were not stored can go to the next owner. */
+export class ShardLostError extends Error {
+  override name = "ShardLostError";
+  /** Whether the store has restarted or failed over. It may then have lost commits, also those of other shards. */
+  readonly isWentBack: boolean;
+
+  constructor(message: string, options: ErrorOptions & { readonly isWentBack?: boolean } = {}) {
+    super(message, options);
+    this.isWentBack = options.isWentBack ?? false;
+  }
+}
+
+/** This node has given up the shard, and passes the messages that it has not handled to the next owner. */
+export class ShardMovedError extends ShardLostError {}
+
+/**
+ * The error text for a shard that is lost because the database has restarted or failed over. If data was actually lost,
+ * the event `"changes-lost"` reports that.
+ */
+export const STORE_RESTARTED = "The store has restarted or failed over, and may have lost changes";
+
+/** The error for a call that is shed under overload. `waitsFor` completes "too many calls wait". */
+export function overloadError(target: string, messageType: string, waitsFor: string): MailboxFullError {
+  const text = `Cannot deliver "${messageType}" to ${target}: too many calls wait ${waitsFor}. Try again later`;
+  return new MailboxFullError(text, { target, messageType });
+}

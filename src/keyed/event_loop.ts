@@ -7,11 +7,9 @@
 import { backgroundClock, type Clock, isFaked, systemClock } from "../base/clock.ts";
 import { LagMeter } from "../actor/runtime/reporting/lag_meter.ts";
 import { warn } from "../base/log.ts";
-import { ShardLostError } from "../durable/actor/gate.ts";
-import { StoreError } from "./errors.ts";
-import { BLOCKED, HEARTBEAT_MS, LEASE_MS } from "./limits.ts";
+import { ShardLostError, StoreError } from "./errors.ts";
+import { BLOCKED, HEARTBEAT_MS, LAG_REPORT, LAG_WINDOW_MS, LEASE_MS, NAMED_STEPS_MAX } from "./limits.ts";
 import { TimeSlices } from "./time_slices.ts";
-import { LAG_REPORT, LAG_WINDOW_MS, NAMED_STEPS_MAX } from "../durable/limits.ts";
 
 const LAG_HINT = "The cause may be this process, whose event loop was late";
 

@@ -3,6 +3,8 @@
  * @module
  */
 
+import { keyOf, kindOf } from "./entity_id.ts";
+
 /**
  * An operational event from {@linkcode Entities.events}, distinguished by `kind`:
  *
@@ -180,3 +182,14 @@ export type DurableEvent =
 
 /** The `"warning"` events that are only advisory. They go to the log, and are not reported as failures. */
 export const advisoryWarnings: WeakSet<DurableEvent> = new WeakSet();
+
+/** The event of a message that has failed and has no caller. */
+export type DeliveryFailed = Extract<DurableEvent, { kind: "delivery-failed" }>;
+
+/** The event for a message to `entityId` that has failed. */
+export function deliveryFailed(
+  entityId: string,
+  about: Omit<DeliveryFailed, "kind" | "entity" | "key">,
+): DeliveryFailed {
+  return { kind: "delivery-failed", entity: kindOf(entityId), key: keyOf(entityId), ...about };
+}

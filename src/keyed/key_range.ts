@@ -3,7 +3,15 @@
  * @module
  */
 
-import type { KeyRange } from "../store/store.ts";
+/** The bounds of one page of keys. */
+export interface KeyRange {
+  /** Only keys with this prefix. */
+  readonly prefix: string;
+  /** Only keys after this one. */
+  readonly after: string | undefined;
+  /** The maximum number of keys. */
+  readonly limit: number;
+}
 
 /** Returns the keys within a range, sorted. */
 export function keysIn(keys: Iterable<string>, { prefix, after, limit }: KeyRange): string[] {

@@ -243,3 +243,9 @@ export interface Workflow<in out I, in out R, in out M extends AnyMessage = neve
    */
   readonly "~types"?: ((input: I, result: R, message: M) => [I, R, M]) | undefined;
 }
+
+/** Returns the idle timeout, or throws if it is invalid. */
+export function checkIdleTimeout(kind: string, idleTimeout: number): number {
+  if (typeof idleTimeout === "number" && idleTimeout > 0) return idleTimeout;
+  throw new RangeError(`Cannot host "${kind}": idleTimeout must be a number greater than 0, but is ${idleTimeout}`);
+}

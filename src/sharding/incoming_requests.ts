@@ -6,7 +6,7 @@
 import type { Reports } from "../actor/runtime/reporting/reports.ts";
 import type { IncomingCall } from "../actor/peers.ts";
 import { shardOf } from "../keyed/shard_of.ts";
-import { keyOf, kindOf } from "../store/turn.ts";
+import { keyOf, kindOf } from "../keyed/entity_id.ts";
 import type { RunningKeys } from "./in_memory/running_keys.ts";
 import type { Balancer } from "./ownership/balancer.ts";
 import type { Sharding } from "./ownership/ownership.ts";

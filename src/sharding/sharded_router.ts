@@ -16,7 +16,7 @@ import type { LoadedActors } from "../keyed/actors/loaded_actors.ts";
 import { forOwnActors } from "../keyed/actors/retiring.ts";
 import type { Mailboxes, Operation, OperationRoutes } from "../keyed/routes.ts";
 import { shardOf } from "../keyed/shard_of.ts";
-import { entityIdOf, keyOf, kindOf } from "../store/turn.ts";
+import { entityIdOf, keyOf, kindOf } from "../keyed/entity_id.ts";
 import { Balancer } from "./ownership/balancer.ts";
 import { GossipOwnership } from "./ownership/gossip_ownership.ts";
 import type { Ownership, Sharding, ShardOwners } from "./ownership/ownership.ts";

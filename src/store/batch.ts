@@ -14,12 +14,12 @@ import {
   type IdempotencyRecord,
   type IdempotencyRecordId,
   type StateRow,
-  type TellId,
   type TellRow,
   tellRowOf,
   type TimerRow,
   type Turn,
 } from "./turn.ts";
+import type { TellId } from "../keyed/tell_id.ts";
 
 /** An event with its position among all events of its shard. */
 export interface PositionedEvent extends EventRow {

@@ -6,7 +6,8 @@
 import { type KnownOptions, refuseUnknown } from "../base/options/check_options.ts";
 import { checkKey, checkKindName, type Kind, shown } from "../keyed/kind.ts";
 import type { ProgressOptions, ProjectionStore } from "./store.ts";
-import { entityIdOf, kindOf, OUTPUT_KIND } from "./turn.ts";
+import { OUTPUT_KIND } from "./turn.ts";
+import { entityIdOf, kindOf } from "../keyed/entity_id.ts";
 
 /**
  * Options for {@linkcode SqliteStore.compact} and {@linkcode PostgresStore.compact}. Compaction always purges deleted

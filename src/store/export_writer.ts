@@ -31,7 +31,8 @@ import type { StoredJob } from "./jobs.ts";
 import { decodeKey } from "./row_keys.ts";
 import type { CollectionRow } from "./rows.ts";
 import type { CodeVersionRow } from "./store.ts";
-import type { EventRow, IdempotencyRecord, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
+import type { EventRow, IdempotencyRecord, StateRow, TellRow, TimerRow } from "./turn.ts";
+import type { TellId } from "../keyed/tell_id.ts";
 
 /** The version of exports, which is the format of the store that writes them. This release reads all earlier ones. */
 export const EXPORT_VERSION = 6;

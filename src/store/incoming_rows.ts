@@ -4,7 +4,8 @@
  * @module
  */
 
-import { KEY_LENGTH_MAX, KIND_LENGTH_MAX, ROW_LENGTH_MAX, VALUE_LENGTH_MAX } from "../keyed/limits.ts";
+import { KEY_LENGTH_MAX, KIND_LENGTH_MAX, VALUE_LENGTH_MAX } from "../keyed/limits.ts";
+import { ROW_LENGTH_MAX } from "./limits.ts";
 import { INBOX_VERBS } from "./inbox.ts";
 import { jobValuesOf } from "./job_sql.ts";
 import { ADMITTED_STATES, type JobState } from "./jobs.ts";

@@ -4,7 +4,7 @@
  */
 
 import { ADMITTED_STATES, type JobCensus, type JobCounts, type JobRow, type JobState, type StoredJob } from "./jobs.ts";
-import { keyOf } from "./turn.ts";
+import { keyOf } from "../keyed/entity_id.ts";
 
 /** The columns that a journal writes, in the order of {@linkcode jobValuesOf}. */
 export const JOB_COLUMNS: readonly string[] = [

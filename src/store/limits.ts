@@ -26,3 +26,17 @@ export const TRANSACTION_TIMEOUT_GRACE_MS = 5_000;
 
 /** The default number of shards per kind, which is enough for 30 nodes. */
 export const SHARDS = 64;
+
+export const COLLECTION_NAME_LENGTH_MAX = 50;
+
+/** The maximum JSON length of a row's value, so that a read of many rows stays small. */
+export const ROW_LENGTH_MAX = 1_048_576;
+
+/** The maximum number of characters in one commit, unless a single turn is larger. */
+export const COMMIT_LENGTH_MAX = 2_097_152;
+
+/** The length at which a page is cut short, since `PAGE_ROWS` large rows might not fit into a string or memory. */
+export const PAGE_LENGTH = 1_048_576;
+
+/** The maximum length of a workflow's input, message, step result or result. One history holds many of them. */
+export const RESULT_LENGTH_MAX = 1_048_576;

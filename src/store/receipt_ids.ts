@@ -4,7 +4,7 @@
  * @module
  */
 
-import { entityIdOf, kindOf } from "./turn.ts";
+import { entityIdOf, kindOf } from "../keyed/entity_id.ts";
 
 /** The id prefix of a receipt that detects a repair which Cinema itself has sent again. */
 export const REPAIR_ID_PREFIX = "~repair ";

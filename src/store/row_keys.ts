@@ -8,8 +8,7 @@
  * @module
  */
 
-import { COLLECTION_NAME_LENGTH_MAX } from "../keyed/limits.ts";
-import { ROW_KEY_LENGTH_MAX } from "./limits.ts";
+import { COLLECTION_NAME_LENGTH_MAX, ROW_KEY_LENGTH_MAX } from "./limits.ts";
 
 /**
  * A key of a {@linkcode Collection}. Numbers come first and sort numerically, then strings in the order of `<`, and

@@ -5,7 +5,8 @@
  */
 
 import { compareText } from "../keyed/key_range.ts";
-import { afterPrefix, entityIdOf } from "./turn.ts";
+import { afterPrefix } from "./turn.ts";
+import { entityIdOf } from "../keyed/entity_id.ts";
 
 /** The statuses of a workflow that has started and not ended. */
 export const UNFINISHED_STATUSES = ["running", "undoing", "held"] as const;

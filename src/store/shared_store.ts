@@ -5,7 +5,8 @@
 
 import type { Inbox } from "./inbox.ts";
 import type { RunStore } from "./runs.ts";
-import type { Claim, CodeVersionStore, KeyRange, ProjectionStore, ShardStore } from "./store.ts";
+import type { Claim, CodeVersionStore, ProjectionStore, ShardStore } from "./store.ts";
+import type { KeyRange } from "../keyed/key_range.ts";
 
 /**
  * A store that several nodes share. Each kind of actor has the same number of shards, so that a kind can live on the

@@ -8,16 +8,17 @@
  */
 
 import type { Clock } from "../base/clock.ts";
-import { toHex } from "../base/data/hex.ts";
-import { systemRandom } from "../base/random.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../keyed/limits.ts";
+import { PAGE_ROWS } from "../keyed/limits.ts";
+import { PAGE_LENGTH } from "./limits.ts";
 import type { Batch, PositionedEvent } from "./batch.ts";
 import type { CommitRecords } from "./commit_records.ts";
 import type { JobStore } from "./jobs.ts";
 import type { RowStore } from "./rows.ts";
 import type { JournalKey, ListedRun, RunCounts, RunStore, UnfinishedStatus } from "./runs.ts";
 import type { SharedStore } from "./shared_store.ts";
-import type { IdempotencyRecord, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
+import type { IdempotencyRecord, StateRow, TellRow, TimerRow } from "./turn.ts";
+import type { TellId } from "../keyed/tell_id.ts";
+import type { KeyRange } from "../keyed/key_range.ts";
 
 /**
  * Storage for durable actors: a `SqliteStore` in a file, a `PostgresStore` that nodes can share, or a `MemoryStore` for
@@ -73,14 +74,6 @@ export interface Claim {
   readonly position: number;
   /** Only in a shared store: its timeline when the shard was taken. See `Lease.timeline`. */
   readonly timeline?: string | undefined;
-}
-
-/**
- * Creates a random id, so that claims differ even between two copies of a file. It avoids `Math.random()`, which a
- * program may have seeded.
- */
-export function newClaimId(): string {
-  return toHex(systemRandom.bytes(16));
 }
 
 /**
@@ -245,14 +238,4 @@ export interface ExclusiveStore extends ShardStore, ProjectionStore, CodeVersion
   onIo?(listener: ((io: Promise<unknown>) => void) | undefined): void;
   /** The next page of the keys of a kind, in their order. */
   keys(kind: string, range: KeyRange): Promise<readonly string[]>;
-}
-
-/** The bounds of one page of keys. */
-export interface KeyRange {
-  /** Only keys with this prefix. */
-  readonly prefix: string;
-  /** Only keys after this one. */
-  readonly after: string | undefined;
-  /** The maximum number of keys. */
-  readonly limit: number;
 }

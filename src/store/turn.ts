@@ -6,6 +6,7 @@
 import type { JobRow, Term } from "./jobs.ts";
 import { lengthOfRows, type RowWrites } from "./rows.ts";
 import type { RunChange } from "./runs.ts";
+import type { TellId } from "../keyed/tell_id.ts";
 
 /**
  * A whole state as JSON. `version` counts the migrations that its code knew. `missing` is empty, or a JSON array with
@@ -84,14 +85,6 @@ export function timerName(type: string, name: string | undefined): string {
 
 /** The `dueAt` of a timer that fires at every process start until it is cancelled. */
 export const AT_START = 0;
-
-/** Identifies a tell by the position of the turn that sent it, and its index in that turn. */
-export interface TellId {
-  /** The sender's shard; undefined in a single-shard store. */
-  readonly shard?: string;
-  readonly position: number;
-  readonly n: number;
-}
 
 /** A message from one actor to another. It stays in the sender's transactional outbox until it is handled. */
 export interface TellRow extends TellId, MessageMetadata {
@@ -181,26 +174,6 @@ export class Turn {
     this.timers?.forEach((timer) => length += timer?.text.length ?? 0);
     return this.collections === undefined ? length : length + lengthOfRows(this.collections);
   }
-}
-
-/** A unique string for a tell. */
-export function idOf({ shard = "", position, n }: TellId): string {
-  return `${position}.${n}${shard}`;
-}
-
-/** The entity id of an actor. The name of a kind has no "/", so that two actors never share an id. */
-export function entityIdOf(kind: string, key: string): string {
-  return `${kind}/${key}`;
-}
-
-/** Extracts the kind from an entity id (`kind/key`). */
-export function kindOf(entityId: string): string {
-  return entityId.slice(0, entityId.indexOf("/"));
-}
-
-/** Extracts the key from an entity id (`kind/key`). */
-export function keyOf(entityId: string): string {
-  return entityId.slice(entityId.indexOf("/") + 1);
 }
 
 /** The smallest string that sorts after all strings with this prefix. */

@@ -77,9 +77,6 @@ export const RETAINED_RUN_ENTRIES_MIN = 32;
 /** The number of pending commands of a workflow from which an index is cheaper than a search. */
 export const INDEXED_COMMANDS_MIN = 32;
 
-/** The maximum length of an error message that is stored with a workflow. A few lines say what went wrong. */
-export const ERROR_LENGTH_MAX = 2_000;
-
 /** The maximum size, in characters, of an error's fields and causes, which are stored with each failed attempt. */
 export const ERROR_FIELDS_LENGTH_MAX = 8_192;
 
@@ -273,3 +270,12 @@ export const LOAN_ENTRIES_LENGTH_MAX = 4_194_304;
 
 /** How many of its unused invitations a process remembers for each kind. */
 export const LOAN_INVITATIONS_MAX = 64;
+
+/** The longest `delay`: ten years. A larger value is probably a Unix timestamp, and the workflow would never run. */
+export const DELAY_MAX_MS: number = 3_653 * 86_400_000;
+
+/** The length to which an undone workflow's error is truncated in the `run` table. The journal keeps all of it. */
+export const RUN_ERROR_LENGTH_MAX = 1_000;
+
+/** How long metrics collection waits for queues and schedules: well within the timeout of a scrape. */
+export const METRICS_WAIT_MS = 2_000;

@@ -3,7 +3,7 @@
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { systemClock } from "../../src/base/clock.ts";
 import { CommitGate } from "../../src/durable/actor/gate.ts";
-import { PAGE_LENGTH } from "../../src/keyed/limits.ts";
+import { PAGE_LENGTH } from "../../src/store/limits.ts";
 import type { SharedShard, SharedStore } from "../../src/store/shared_store.ts";
 import type { Claim } from "../../src/store/store.ts";
 import { batch, event, state, turn } from "../src/durable/engines.ts";

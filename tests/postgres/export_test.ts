@@ -3,7 +3,7 @@
 import { assertEquals, assertLess, assertRejects } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import { type Entities, PostgresStore, SqliteStore, type Store, StoreError } from "@cinema/cinema/durable";
-import { PAGE_LENGTH } from "../../src/keyed/limits.ts";
+import { PAGE_LENGTH } from "../../src/store/limits.ts";
 import { add, Balance, Kept, live } from "../src/durable/accounts.ts";
 import { batch, event, state, turn } from "../src/durable/engines.ts";
 import { inFolder } from "../support/folder.ts";

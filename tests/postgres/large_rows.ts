@@ -9,7 +9,7 @@
 
 import { assertEquals } from "@std/assert";
 import { PostgresStore, SqliteStore } from "@cinema/cinema/durable";
-import { PAGE_LENGTH } from "../../src/keyed/limits.ts";
+import { PAGE_LENGTH } from "../../src/store/limits.ts";
 import { ROWS_PER_TURN_MAX, TURN_ROWS_LENGTH_MAX } from "../../src/durable/collection/limits.ts";
 import { AFTER_ALL_KEYS, encodeKey } from "../../src/store/row_keys.ts";
 import type { ExclusiveStore } from "../../src/store/store.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { PAGE_LENGTH } from "../../src/keyed/limits.ts";
+import { PAGE_LENGTH } from "../../src/store/limits.ts";
 import { batch, event } from "../src/durable/engines.ts";
 import { rowsTurn } from "../src/store/row_rules.ts";
 import { CLIENTS, inStore, postgresJs, serverUrl } from "./clients.ts";

@@ -1,7 +1,8 @@
 // Collections on PostgreSQL: exports and housekeeping.
 
 import { assertEquals } from "@std/assert";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../src/keyed/limits.ts";
+import { PAGE_ROWS } from "../../src/keyed/limits.ts";
+import { PAGE_LENGTH } from "../../src/store/limits.ts";
 import { AFTER_ALL_KEYS, encodeKey } from "../../src/store/row_keys.ts";
 import { turn, Writer } from "../src/durable/engines.ts";
 import { assertKeepsRows } from "../src/store/exports.ts";

@@ -1,7 +1,7 @@
 // Some hundred cases of each law, always the same: what fails here was broken by a change. `long.ts` looks for more.
 
 import { assert, assertEquals, assertGreater, assertLess } from "@std/assert";
-import { LARGE_LENGTH } from "../../src/keyed/limits.ts";
+import { LARGE_LENGTH } from "../../src/durable/limits.ts";
 import { largeActors } from "../../src/durable/memory/memory_pressure.ts";
 import { sampleOf } from "../support/long.ts";
 import { ALL_PROPERTIES } from "./all_properties.ts";

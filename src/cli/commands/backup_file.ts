@@ -8,7 +8,7 @@ import { dirname } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, gunzipSync } from "node:zlib";
 import { pathOf } from "../../store/sqlite/path.ts";
-import { newClaimId } from "../../store/store.ts";
+import { newClaimId } from "../../keyed/claim_id.ts";
 import { asUsage } from "../arguments.ts";
 import { publishFile, withFile } from "../publish_file.ts";
 

@@ -7,7 +7,7 @@ import { Caller, type Workflow, workflow } from "../../../src/durable/mod.ts";
 import type { PostgresEngine } from "../../store/postgres/engine.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
 import { backendOf } from "../../store/store.ts";
-import { keyOf, kindOf } from "../../store/turn.ts";
+import { keyOf, kindOf } from "../../keyed/entity_id.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { adviceFor } from "../../observer/stored/holds.ts";
 import type { CommandContext } from "../command.ts";

@@ -11,7 +11,7 @@ import { parseRow } from "../../../src/durable/repair/reads.ts";
 import type { RunStore } from "../../store/runs.ts";
 import { type ExclusiveStore, isLastPage } from "../../store/store.ts";
 import { withTagsRestored } from "../../store/tagged_rows.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { findListedError } from "../../workflow/index/error_search.ts";
 import { type ListedWorkflow, WorkflowList } from "../../workflow/index/list.ts";
 import { ignore } from "../../actor/spi.ts";

@@ -3,7 +3,9 @@
  * @module
  */
 
-import { LOADS_BEFORE_WARNING, PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
+import { LOADS_BEFORE_WARNING } from "../limits.ts";
+import { PAGE_LENGTH } from "../../store/limits.ts";
 import { AFTER_ALL_KEYS, SUCCESSOR_SUFFIX } from "../../store/row_keys.ts";
 import type { CollectionRow, Span } from "../../store/rows.ts";
 import type { ShardStore } from "../../store/store.ts";

@@ -14,7 +14,7 @@
 import type { ClockTimer } from "../../base/clock.ts";
 import { sleep } from "../../base/waiting/delay.ts";
 import type { EntityHost } from "../actor/entity_host.ts";
-import { textHash } from "../actor/messages/turn_result.ts";
+import { textHash } from "../../keyed/text_hash.ts";
 import { SUSPECT_CRASHES, suspectWaitsUntil } from "./crash_backoff.ts";
 import { CrashNote } from "./crash_note.ts";
 import { ResumeGuard } from "./resume_guard.ts";

@@ -15,7 +15,8 @@ import { ignore } from "../../base/waiting/ignore.ts";
 import type { EntityHost } from "../actor/entity_host.ts";
 import type { AwaitedWrite } from "../../keyed/delivery.ts";
 import { IDEMPOTENCY_RETENTION_MS } from "../../keyed/limits.ts";
-import { entityIdOf, Turn } from "../../store/turn.ts";
+import { Turn } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 
 const NOTE_KIND = "cinema.shard";
 const NOTE_ID = "crashes";

@@ -10,7 +10,7 @@
 
 import { Delay } from "../../base/waiting/delay.ts";
 import type { EntityHost } from "../actor/entity_host.ts";
-import { textHash } from "../actor/messages/turn_result.ts";
+import { textHash } from "../../keyed/text_hash.ts";
 import { SUSPECT_CRASHES, suspectWaitsUntil } from "./crash_backoff.ts";
 import { CrashNote } from "./crash_note.ts";
 import type { SuspectLog } from "./suspect_log.ts";

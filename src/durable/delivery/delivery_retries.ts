@@ -11,13 +11,10 @@ import { Delay } from "../../base/waiting/delay.ts";
 import type { DurableProbe } from "../../actor/runtime/reporting/instrument.ts";
 import { ActorFailedError, UnhandledMessageError } from "../../actor/errors/message_errors.ts";
 import { describeStored } from "../actor/messages/workflow_tells.ts";
-import type { DurableEvent } from "../../keyed/events.ts";
+import { deliveryFailed, type DurableEvent } from "../../keyed/events.ts";
 import { RETRY } from "../../keyed/limits.ts";
-import { keyOf, kindOf, type MessageMetadata } from "../../store/turn.ts";
+import type { MessageMetadata } from "../../store/turn.ts";
 import { RETRIES_LENGTH_MAX, RETRIES_MAX } from "../limits.ts";
-
-/** The event of a message that has failed and has no caller. */
-export type DeliveryFailed = Extract<DurableEvent, { kind: "delivery-failed" }>;
 
 /** A timer or a tell that this process is delivering. */
 export interface DeliveryState<
@@ -83,14 +80,6 @@ export function isHandlerFailure(error: unknown): boolean {
 /** Whether a message has used up its attempts, so that its next delivery only deletes it. */
 export function isGivenUp({ row: { tries = 0 }, handlerFailures }: DeliveryState): boolean {
   return tries > 0 && handlerFailures >= tries;
-}
-
-/** The event for a message to `entityId` that has failed. */
-export function deliveryFailed(
-  entityId: string,
-  about: Omit<DeliveryFailed, "kind" | "entity" | "key">,
-): DeliveryFailed {
-  return { kind: "delivery-failed", entity: kindOf(entityId), key: keyOf(entityId), ...about };
 }
 
 /**

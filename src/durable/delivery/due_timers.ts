@@ -8,7 +8,15 @@ import { Rejection } from "../../actor/errors/errors.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
 import { virtualTimes } from "../../base/waiting/virtual_time.ts";
-import { DELIVERIES_MAX, RETRY } from "../../keyed/limits.ts";
+import { RETRY } from "../../keyed/limits.ts";
+import {
+  DELIVERIES_MAX,
+  DELIVERIES_PER_ACTOR,
+  QUEUED_DELIVERIES_MAX,
+  SURPLUS_TIMERS_MAX,
+  TIMER_RETRIES_AT_A_TIME,
+  WALL_CLOCK_CHECK_MS,
+} from "../limits.ts";
 import { type DueTimer, isLastPage, type ShardStore } from "../../store/store.ts";
 import { AT_START, type TimerRow } from "../../store/turn.ts";
 import {
@@ -18,13 +26,6 @@ import {
   Postponement,
   type RetriesOptions,
 } from "./delivery_retries.ts";
-import {
-  DELIVERIES_PER_ACTOR,
-  QUEUED_DELIVERIES_MAX,
-  SURPLUS_TIMERS_MAX,
-  TIMER_RETRIES_AT_A_TIME,
-  WALL_CLOCK_CHECK_MS,
-} from "../limits.ts";
 import { PendingRowScan } from "./pending_row_scan.ts";
 
 export interface DueTimersOptions extends RetriesOptions {

@@ -4,7 +4,8 @@
  */
 
 import type { EarlierTellTracker } from "../actor/entity_host.ts";
-import { kindOf, type TellId } from "../../store/turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
+import type { TellId } from "../../keyed/tell_id.ts";
 import type { Outbox } from "./outbox.ts";
 
 /** The receivers of a shard's stored tells: the entity ids of actors, and the names of whole kinds. */

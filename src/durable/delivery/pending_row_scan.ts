@@ -6,7 +6,8 @@
 import type { Clock, ClockTimer } from "../../base/clock.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { queueInRootContext } from "../../base/platform/root_context.ts";
-import { RETRY, ROWS_PER_MACROTASK } from "../../keyed/limits.ts";
+import { RETRY } from "../../keyed/limits.ts";
+import { ROWS_PER_MACROTASK } from "../limits.ts";
 import { isLastPage } from "../../store/store.ts";
 import type { AfterOutage } from "./delivery_retries.ts";
 

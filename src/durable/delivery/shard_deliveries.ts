@@ -5,9 +5,10 @@
 
 import type { AnyMessage } from "../../actor/message.ts";
 import { type AwaitedWrite, DELETE_TELL, Delivery, markAfterWrite, type TellOrigin } from "../../keyed/delivery.ts";
-import { DELIVERY_TIMEOUT_MS } from "../../keyed/limits.ts";
+import { DELIVERY_TIMEOUT_MS } from "../limits.ts";
 import type { DueTimer, ShardStore } from "../../store/store.ts";
-import { AT_START, kindOf, type TellRow, type TimerRow, type Turn } from "../../store/turn.ts";
+import { AT_START, type TellRow, type TimerRow, type Turn } from "../../store/turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import { decode } from "../../keyed/value/storable.ts";
 import { CrashBackoff } from "../crashes/crash_backoff.ts";
 import { CrashNote } from "../crashes/crash_note.ts";

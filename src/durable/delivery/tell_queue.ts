@@ -3,7 +3,7 @@
  * @module
  */
 
-import { PAGE_LENGTH } from "../../keyed/limits.ts";
+import { PAGE_LENGTH } from "../../store/limits.ts";
 import type { TellRow } from "../../store/turn.ts";
 import type { DeliveryState } from "./delivery_retries.ts";
 import { DELIVERIES_PER_ACTOR, QUEUED_DELIVERIES_MAX } from "../limits.ts";

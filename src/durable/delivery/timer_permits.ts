@@ -6,7 +6,7 @@
 import type { Clock, ClockTimer } from "../../base/clock.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
 import { warn } from "../../base/log.ts";
-import { kindOf } from "../../store/turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import { TIMERS_MAX } from "../limits.ts";
 
 /** How long throughput is measured once a timer has to wait, so that a burst of quick handlers causes no warning. */

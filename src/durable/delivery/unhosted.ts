@@ -4,11 +4,10 @@
  */
 
 import type { Clock, ClockTimer } from "../../base/clock.ts";
-import type { DurableEvent } from "../../keyed/events.ts";
-import { HOSTING_GRACE_MS } from "../../keyed/limits.ts";
-import { kindOf } from "../../store/turn.ts";
+import { type DeliveryFailed, deliveryFailed, type DurableEvent } from "../../keyed/events.ts";
+import { HOSTING_GRACE_MS } from "../limits.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import { describeStored } from "../actor/messages/workflow_tells.ts";
-import { type DeliveryFailed, deliveryFailed } from "./delivery_retries.ts";
 
 /** Reports the first timer and the first tell of each kind that is not hosted, unless it is hosted a moment later. */
 export class UnhostedKindReports {

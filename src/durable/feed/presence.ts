@@ -4,7 +4,7 @@
  */
 
 import type { Clock, ClockTimer } from "../../base/clock.ts";
-import { PRESENCE_LENGTH_MAX } from "../../keyed/limits.ts";
+import { PRESENCE_LENGTH_MAX } from "../limits.ts";
 import { PRESENCE_GRACE_MS } from "./limits.ts";
 import type { FeedInterest } from "./protocol.ts";
 import type { Sink } from "./reader.ts";

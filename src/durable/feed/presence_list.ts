@@ -3,7 +3,7 @@
  * @module
  */
 
-import { PRESENCE_ENTRIES_MAX } from "../../keyed/limits.ts";
+import { PRESENCE_ENTRIES_MAX } from "../limits.ts";
 
 /** The id of a subscription, and the JSON of its value. */
 export type PresenceEntry = readonly [id: string, text: string];

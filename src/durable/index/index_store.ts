@@ -4,11 +4,13 @@
  */
 
 import type { TurnOutcome } from "../actor/gate.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_LENGTH } from "../../store/limits.ts";
 import type { Shard } from "../shard/shard.ts";
 import { AFTER_ALL_KEYS, decodeKey, encodePart, SUCCESSOR_SUFFIX } from "../../store/row_keys.ts";
 import { sizeIn, type Span } from "../../store/rows.ts";
-import { entityIdOf, Turn } from "../../store/turn.ts";
+import { Turn } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import {
   INDEX_KIND,
   type IndexCollections,

@@ -15,11 +15,11 @@ import type { Scheduler } from "../../actor/runtime/running/scheduler.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
 import type { PacedLoad } from "../actor/entity_host.ts";
 import { HeldBy } from "../../keyed/errors.ts";
-import { LARGE_LENGTH } from "../../keyed/limits.ts";
+import { LARGE_LENGTH, LOW_MEMORY_LOADS_SHARE } from "../limits.ts";
 import { isLastPage, type Loaded } from "../../store/store.ts";
-import { type EventRow, kindOf } from "../../store/turn.ts";
+import type { EventRow } from "../../store/turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import { bytesOfTexts, historyBytesMax, oversizedHistoryText } from "./large_history.ts";
-import { LOW_MEMORY_LOADS_SHARE } from "../limits.ts";
 import { bulkLength, largeActors } from "./memory_pressure.ts";
 import type { Shard } from "../shard/shard.ts";
 

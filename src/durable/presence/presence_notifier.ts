@@ -14,7 +14,7 @@ import type { AnyMessage } from "../../actor/message.ts";
 import { MailboxClosedError, MailboxFullError, UnhandledMessageError } from "../../actor/errors/message_errors.ts";
 import { markConditional } from "../../keyed/delivery.ts";
 import { NotStoredError, StoreLostError } from "../../keyed/errors.ts";
-import { PRESENCE_ENTRIES_MAX, PRESENCE_GAP_MS } from "../../keyed/limits.ts";
+import { PRESENCE_ENTRIES_MAX, PRESENCE_GAP_MS } from "../limits.ts";
 import { shortId } from "../feed/short_id.ts";
 import type { Turn } from "../../store/turn.ts";
 import { NOTIFICATION_RETRY } from "./limits.ts";

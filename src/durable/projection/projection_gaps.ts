@@ -9,10 +9,10 @@ import { warn } from "../../base/log.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import { textOfState } from "../actor/state/state_codec.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
-import { SMALL_STATE_LENGTH } from "../../keyed/limits.ts";
+import { SMALL_STATE_LENGTH } from "../limits.ts";
 import type { ProjectionStore } from "../../store/store.ts";
 import { readRow } from "../../store/tagged_rows.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 
 /**
  * Starts a projection in this process, and reports the events that a new one cannot get. The projection's parts in all

@@ -3,7 +3,8 @@
  * @module
  */
 
-import { type TellId, timerName } from "../../store/turn.ts";
+import { timerName } from "../../store/turn.ts";
+import type { TellId } from "../../keyed/tell_id.ts";
 
 /** The read requests of an inspector. `after` is the `next` cursor of the previous page. */
 type InspectorRead =

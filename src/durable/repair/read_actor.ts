@@ -7,7 +7,7 @@ import type { HostedKind } from "../actor/hosted_kind.ts";
 import { recover } from "../actor/recovery.ts";
 import { HeldBy } from "../../keyed/errors.ts";
 import type { Loaded, ShardStore } from "../../store/store.ts";
-import { describeWithCauses } from "../../workflow/api/errors.ts";
+import { describeWithCauses } from "./causes.ts";
 
 /** The result of reading a stored actor with the current code. */
 export interface ActorReadResult {

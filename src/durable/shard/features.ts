@@ -19,6 +19,7 @@ import type { RunningStep } from "../../keyed/event_loop.ts";
 import type { InMemoryActors } from "../../keyed/actors/loaded_actors.ts";
 import type { Operation } from "../../keyed/routes.ts";
 import type { Shard } from "./shard.ts";
+import type { InMemoryChanges } from "../../keyed/router.ts";
 
 /** The higher-level features, such as feeds and indexes, that `Entities` injects into its shards. */
 export interface Features {
@@ -61,13 +62,11 @@ export interface Indexes extends IndexEntrySource {
 }
 
 /** Receives every change of an actor, in order to notify the actor's subscribers. */
-export interface ChangeListener {
+export interface ChangeListener extends InMemoryChanges {
   /** Called after a durable actor's turn is committed. */
   stored(shard: Shard, turn: Turn): void;
   /** Called with the serialized values that a successful turn has published. */
   published(shard: Shard, entityId: string, texts: readonly string[]): void;
-  /** Called when an in-memory actor may have changed. */
-  changed(entityId: string): void;
   /** Called when a shard has closed, or an import has replaced its data. */
   moved(shard: Shard | InMemoryActors): void;
 }

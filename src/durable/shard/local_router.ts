@@ -6,9 +6,10 @@
 import type { SendOptions } from "../../actor/addr.ts";
 import { virtualTimes } from "../../base/waiting/virtual_time.ts";
 import type { RunStore } from "../../store/runs.ts";
-import type { Claim, CodeVersionStore, ExclusiveStore, KeyRange, ProjectionStore } from "../../store/store.ts";
+import type { Claim, CodeVersionStore, ExclusiveStore, ProjectionStore } from "../../store/store.ts";
+import type { KeyRange } from "../../keyed/key_range.ts";
 import { storeTime } from "../../store/store_time.ts";
-import { entityIdOf, kindOf } from "../../store/turn.ts";
+import { entityIdOf, kindOf } from "../../keyed/entity_id.ts";
 import type { Hosting } from "./features.ts";
 import { type EntityRouter, inUseError, type RouterContext } from "./entity_router.ts";
 import { ExclusiveActors } from "../../keyed/actors/exclusive_actors.ts";

@@ -30,7 +30,7 @@ import type { PostgresStoreOptions } from "../../store/postgres/store.ts";
 import type { Transaction } from "../../store/postgres/transaction.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
 import type { Backend } from "../../store/store.ts";
-import { entityIdOf, keyOf, kindOf } from "../../store/turn.ts";
+import { entityIdOf, keyOf, kindOf } from "../../keyed/entity_id.ts";
 import { encodeMessage } from "../../keyed/value/storable.ts";
 import { checkSize, encodeValue, reasonOf } from "../../store/value/workflow_values.ts";
 import type { WorkflowStatus } from "../../workflow/api/kind.ts";

@@ -7,8 +7,9 @@
 import type { KindFigure, TroubleFigures } from "../../actor/runtime/reporting/instrument.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
-import { METRICS_WAIT_MS } from "../../keyed/limits.ts";
-import { AT_START, kindOf } from "../../store/turn.ts";
+import { METRICS_WAIT_MS } from "../../workflow/limits.ts";
+import { AT_START } from "../../store/turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import { FailureWatch } from "../../workflow/index/failure_watch.ts";
 import { HostedWorkflowKind } from "../../workflow/run/hosted_workflow_kind.ts";
 import { QUEUE_KIND } from "../../workflow/queue/messages.ts";

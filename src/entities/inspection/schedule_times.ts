@@ -6,10 +6,11 @@
 import type { ScheduleTimes } from "../../actor/runtime/reporting/instrument.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import { METRICS_WAIT_MS, PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
+import { METRICS_WAIT_MS } from "../../workflow/limits.ts";
 import type { EntityRouter } from "../../durable/shard/entity_router.ts";
 import { SCHEDULES } from "../../workflow/schedule/scheduler.ts";
-import { kindOf } from "../../store/turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import type { EntitiesCore } from "../core.ts";
 import { SCHEDULES_MEASURED_MAX } from "../limits.ts";
 

@@ -15,7 +15,7 @@ import { advisoryWarnings, type DurableEvent } from "../../keyed/events.ts";
 import { EntityAddress } from "../../keyed/entity_ref.ts";
 import { mailboxClosedError } from "../../keyed/actors/loaded_actors.ts";
 import type { Routes } from "../../keyed/routes.ts";
-import { entityIdOf, kindOf } from "../../store/turn.ts";
+import { entityIdOf, kindOf } from "../../keyed/entity_id.ts";
 import { CODE_FAILED } from "../../workflow/api/errors.ts";
 import { type DurableStores, durableStoresOf } from "../inspection/inspection.ts";
 

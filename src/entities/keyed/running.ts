@@ -9,12 +9,12 @@ import { checkNumber } from "../../base/options/check_number.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
 import { checkKey, checkKindName, isWorkflow, type Kind, shown } from "../../keyed/kind.ts";
 import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
-import type { RunningKey, RunningKeySource } from "../../durable/shard/entity_router.ts";
+import type { RunningKey, RunningKeySource } from "../../keyed/router.ts";
 import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { LoadedActors } from "../../keyed/actors/loaded_actors.ts";
 import { loadedKeys } from "../../keyed/actors/loaded_keys.ts";
 import { durableKindError, entitiesClosedError, unhostedKindError } from "../../keyed/running_errors.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { EntitiesCore, KeysOptions } from "../core.ts";
 
 export async function* listRunning(

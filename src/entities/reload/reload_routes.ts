@@ -18,7 +18,7 @@ import type { EntitiesCore, KeysOptions, ProjectionArgs } from "../core.ts";
 import type { CoreRoutes, ListItem, ReadList } from "../routes.ts";
 import type { Projection } from "../../durable/projection/projection.ts";
 import type { Mailboxes, Operation, OperationRoutes } from "../../keyed/routes.ts";
-import { kindOf } from "../../store/turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import type { IndexRange } from "../../durable/index/range.ts";
 import type { ListOptions } from "../../workflow/index/list.ts";
 import type { WorkflowOperation } from "../../workflow/run/operations.ts";

@@ -13,7 +13,7 @@ import { valueOfText } from "../../values/decode.ts";
 import type { LiveWriter } from "../../values/live.ts";
 import type { Terminated } from "../../actor/watch.ts";
 import { encode } from "../value/storable.ts";
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { KeyedContext } from "../router.ts";
 import type { AnyActor, InMemoryKind } from "./in_memory_kind.ts";
 import { MessageAddresses } from "../message_addresses.ts";
 
@@ -35,12 +35,12 @@ interface StateLoss {
 /** The encoded states of one shard that are waiting for their next actor to start, by entity id. */
 export class CarriedStates {
   readonly #kind: InMemoryKind;
-  readonly #context: RouterContext;
+  readonly #context: KeyedContext;
   readonly #addresses: NodeAddresses | undefined;
   readonly #encodedStates: Map<string, string> = new Map();
   #isClosed = false;
 
-  constructor(kind: InMemoryKind, context: RouterContext, addresses: NodeAddresses | undefined) {
+  constructor(kind: InMemoryKind, context: KeyedContext, addresses: NodeAddresses | undefined) {
     this.#kind = kind;
     this.#context = context;
     this.#addresses = addresses;
@@ -124,7 +124,7 @@ export class CarriedStates {
 }
 
 /** Logs `why` a key has lost its state. */
-export function logLostState({ system }: RouterContext, kind: InMemoryKind, { entityId, why, error }: StateLoss): void {
+export function logLostState({ system }: KeyedContext, kind: InMemoryKind, { entityId, why, error }: StateLoss): void {
   // Put the cause into the message, because the console does not show the error.
   const cause = error === undefined ? "" : `: ${lineOf(textOf(error), LOGGED_CHARS_MAX)}`;
   const message = `State of /${lineOf(entityId, LOGGED_CHARS_MAX)} was lost, because ${why}${cause}`;

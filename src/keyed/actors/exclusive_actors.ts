@@ -31,7 +31,7 @@ import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import type { StopReason, Terminated } from "../../actor/watch.ts";
 import type { CarriedStates } from "./carried_states.ts";
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { KeyedContext } from "../router.ts";
 import type { AnyActor, InMemoryKind } from "./in_memory_kind.ts";
 import { type KeyHolder, KeyLocks } from "./key_locks.ts";
 import { type EntitySendOptions, FAILED_STARTS_MAX, InMemoryActors } from "./loaded_actors.ts";
@@ -62,7 +62,7 @@ export class ExclusiveActors extends InMemoryActors {
   readonly locks: KeyLocks = new KeyLocks((holder) => this.#endWait(holder));
   hasStartedAny = false;
   readonly #kind: InMemoryKind;
-  readonly #context: RouterContext;
+  readonly #context: KeyedContext;
   readonly #states: CarriedStates | undefined;
   readonly #predecessorWaits: Map<KeyHolder, PredecessorWait> = new Map();
   /** The instances that have drained, until their states are taken. */
@@ -79,7 +79,7 @@ export class ExclusiveActors extends InMemoryActors {
   };
 
   /** `states` is given if the states of the actors can move to another node. */
-  constructor(kind: InMemoryKind, context: RouterContext, states?: CarriedStates) {
+  constructor(kind: InMemoryKind, context: KeyedContext, states?: CarriedStates) {
     super(context, (entityId) => this.#start(entityId), (entityId, end) => this.#ended(entityId, end));
     this.#kind = kind;
     this.#context = context;

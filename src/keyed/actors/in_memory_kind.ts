@@ -13,12 +13,11 @@ import { classNameOf } from "../../actor/runtime/life/incarnation.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import type { SpawnOptions } from "../../actor/options.ts";
 import type { JsonCarries, JsonLoss, LiveAddress } from "../../values/types.ts";
-import { checkIdleTimeout } from "../../durable/actor/hosted_kind.ts";
-import { checkKey } from "../kind.ts";
+import { checkIdleTimeout, checkKey } from "../kind.ts";
 import { IDLE_TIMEOUT_MS } from "../limits.ts";
-import { keyOf } from "../../store/turn.ts";
+import { keyOf } from "../entity_id.ts";
 import { checkSpawnOptions } from "../../actor/runtime/life/spawn.ts";
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { KeyedContext } from "../router.ts";
 
 /**
  * Options for {@linkcode Entities.hostInMemory}.
@@ -133,7 +132,7 @@ export class InMemoryKind {
    * decrements `loaded` when an actor ends. Closures and a promise per actor would add a third to its size.
    */
   spawn(
-    { system }: RouterContext,
+    { system }: KeyedContext,
     entityId: string,
     changed: (entityId: string) => void,
     create: () => AnyActor,

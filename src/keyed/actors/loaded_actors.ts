@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Addr, SendOptions, SendResult, TrySendResult } from "../../actor/addr.ts";
+import type { Addr, SendResult, TrySendResult } from "../../actor/addr.ts";
 import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
 import type { Clock, ClockTimer } from "../../base/clock.ts";
 import { isRejection, SystemClosedError } from "../../actor/errors/errors.ts";
@@ -27,15 +27,12 @@ import {
   MessageError,
 } from "../../actor/errors/message_errors.ts";
 import type { Terminated } from "../../actor/watch.ts";
-import type { EntityHost } from "../../durable/actor/entity_host.ts";
-import { DELETE_TELL, Delivery, isQuery, markUnawaited, nameOfTell } from "../delivery.ts";
+import { DELETE_TELL, Delivery, isQuery, nameOfTell } from "../delivery.ts";
 import { withCode } from "../error_codes.ts";
-import { OVERLOAD, RETRY } from "../limits.ts";
-import type { ChangeListener, Features } from "../../durable/shard/features.ts";
+import { RETRY } from "../limits.ts";
 import { StoredTellRuns } from "./stored_tell_runs.ts";
-import { deliveryFailed } from "../../durable/delivery/delivery_retries.ts";
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
-import { refuseAddresses } from "../message_addresses.ts";
+import { deliveryFailed } from "../events.ts";
+import type { InMemoryChanges, KeyedContext } from "../router.ts";
 import type { Mailboxes } from "../routes.ts";
 
 /** The number of actors that are asked to stop between two yields to the event loop. */
@@ -315,7 +312,7 @@ export class LoadedActors implements Mailboxes {
    * Refuses new actors, drains the running ones, and resolves when they have stopped. Their stop timeouts begin after
    * `extraMs`.
    */
-  close(context: RouterContext, extraMs = 0): Promise<void> {
+  close(context: KeyedContext, extraMs = 0): Promise<void> {
     return this.#closing ??= this.#close(context, extraMs).finally(this.#drained.resolve);
   }
 
@@ -323,7 +320,7 @@ export class LoadedActors implements Mailboxes {
    * Drains the running actors with the given `timeout`, and resolves when their mailboxes are handled. A message can
    * still start another actor, which drains too.
    */
-  protected async drainAndStayOpen({ clock }: RouterContext, timeout: number | undefined): Promise<void> {
+  protected async drainAndStayOpen({ clock }: KeyedContext, timeout: number | undefined): Promise<void> {
     if (this.#isClosed) return await this.drained;
     this.#isRetiring = true;
     this.#drainTimeout = timeout;
@@ -345,7 +342,7 @@ export class LoadedActors implements Mailboxes {
     for (const addr of [...this.#loaded.values()]) cellOf(addr)!.giveUp();
   }
 
-  async #close(context: RouterContext, extraMs: number): Promise<void> {
+  async #close(context: KeyedContext, extraMs: number): Promise<void> {
     this.#isClosed = true;
     this.#undrained = new Set(this.#loaded.keys());
     for (const pause of this.#singletons.values()) pause?.cancel();
@@ -353,7 +350,7 @@ export class LoadedActors implements Mailboxes {
     await this.#drain(context);
   }
 
-  async #drain({ clock }: RouterContext, timeout?: number): Promise<void> {
+  async #drain({ clock }: KeyedContext, timeout?: number): Promise<void> {
     this.#drainTimeout = timeout;
     // An actor may pass its mailbox to another one meanwhile.
     do {
@@ -380,73 +377,13 @@ async function lastOwnerEnded(cell: Cell, home: KeyMailbox | undefined): Promise
   while (home !== undefined && home.owner.terminated === undefined) await home.owner.closed;
 }
 
-/** The loaded durable actors. They reply after their commit, and are told which messages have no waiting caller. */
-export class DurableActors extends LoadedActors {
-  readonly #deferReply: Features["deferReply"];
-  readonly #host: EntityHost;
-
-  constructor(
-    start: (entityId: string) => Addr<AnyMessage>,
-    ended: (entityId: string) => void,
-    { deferReply, host }: { readonly deferReply: Features["deferReply"]; readonly host: EntityHost },
-  ) {
-    super(start, ended);
-    this.#deferReply = deferReply;
-    this.#host = host;
-  }
-
-  override send(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<unknown> {
-    refuseAddresses(entityId, message);
-    const reply = super.send(entityId, message, options);
-    if (options?.admitted !== undefined) this.#watchRemoteAsk(entityId, reply, options);
-    return this.#deferReply(reply);
-  }
-
-  override timedOut(entityId: string, timeoutMs: number): void {
-    const { gate, workload, clock } = this.#host;
-    const addr = this.running(entityId);
-    // Tell the load shedder that slow commits caused the timeout, in two cases: the actor has uncommitted writes, or it
-    // is idle, because a read also waits for commits. An actor that is busy may just have a slow handler.
-    if (gate.hasTurnsOf(entityId) || (addr !== undefined && !cellOf(addr)!.isBusy)) {
-      workload.timedOutAtGate(clock, timeoutMs);
-    }
-  }
-
-  /**
-   * Counts a remote ask as timed out if it is cancelled shortly before its timeout. The caller's timer can fire before
-   * the timer on this node, and the ask then ends here as a cancellation.
-   */
-  #watchRemoteAsk(entityId: string, reply: Promise<unknown>, { timeout = Infinity, signal }: SendOptions): void {
-    const { clock } = this.#host;
-    const nearlyTimedOutAt = clock.now() + OVERLOAD.nearly * timeout;
-    reply.catch(() => {
-      if (signal?.aborted && clock.now() >= nearlyTimedOutAt) this.timedOut(entityId, timeout);
-    });
-  }
-
-  override doSend(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<SendResult> {
-    refuseAddresses(entityId, message);
-    const mayWait = (options?.timeout ?? Infinity) === Infinity && options?.signal === undefined;
-    const { size } = this;
-    const sent = super.doSend(entityId, markUnawaited(message), options);
-    const started = mayWait && this.size > size ? this.running(entityId) : undefined;
-    const paced = started && this.#host.workload.paceTell(cellOf(started)!, this.#host.gate);
-    return paced === undefined ? sent : sent.finally(() => paced);
-  }
-
-  override trySend(entityId: string, message: AnyMessage): TrySendResult {
-    refuseAddresses(entityId, message);
-    return super.trySend(entityId, markUnawaited(message));
-  }
-}
-
 /** The loaded in-memory actors. They store no replies, so they receive messages without their idempotency keys. */
 export abstract class InMemoryActors extends LoadedActors {
-  readonly #changes: ChangeListener;
-  readonly #emit: RouterContext["emit"];
+  readonly #changes: InMemoryChanges;
+  readonly #emit: KeyedContext["emit"];
   readonly #storedTells: StoredTellRuns;
 
-  constructor(context: RouterContext, start: StartActor, ended: (entityId: string, end: Terminated) => void) {
+  constructor(context: KeyedContext, start: StartActor, ended: (entityId: string, end: Terminated) => void) {
     super(start, ended);
     this.#changes = context.features.changes;
     this.#emit = context.emit;
@@ -468,12 +405,12 @@ export abstract class InMemoryActors extends LoadedActors {
     return super.send(entityId, unwrap(message), options, hasEffects);
   }
 
-  override close(context: RouterContext, extraMs?: number): Promise<void> {
+  override close(context: KeyedContext, extraMs?: number): Promise<void> {
     this.#storedTells.close();
     return super.close(context, extraMs);
   }
 
-  protected override drainAndStayOpen(context: RouterContext, timeout: number | undefined): Promise<void> {
+  protected override drainAndStayOpen(context: KeyedContext, timeout: number | undefined): Promise<void> {
     this.#storedTells.close();
     return super.drainAndStayOpen(context, timeout);
   }

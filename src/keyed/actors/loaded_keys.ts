@@ -7,9 +7,8 @@
 import type { Clock } from "../../base/clock.ts";
 import { Heap } from "../../base/data/heap.ts";
 import { PAGE_ROWS } from "../limits.ts";
-import { compareText } from "../key_range.ts";
-import type { KeyRange } from "../../store/store.ts";
-import { keyOf } from "../../store/turn.ts";
+import { compareText, type KeyRange } from "../key_range.ts";
+import { keyOf } from "../entity_id.ts";
 import type { LoadedActors } from "./loaded_actors.ts";
 
 /** The number of keys that are sorted or listed between two yields to the event loop. */

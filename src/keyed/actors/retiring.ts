@@ -16,7 +16,7 @@ import { handlerMsOf } from "../../actor/runtime/life/drain.ts";
 import { ENTITIES_CLOSED } from "../../actor/runtime/reporting/disposal.ts";
 import { currentSender } from "../../actor/runtime/sending/sender.ts";
 import { Delivery } from "../delivery.ts";
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { KeyedContext } from "../router.ts";
 import type { ExclusiveActors } from "./exclusive_actors.ts";
 import { mailboxClosedError } from "./loaded_actors.ts";
 import type { Mailboxes } from "../routes.ts";
@@ -41,7 +41,7 @@ export interface Retirement {
 }
 
 /** Stops the actors by key, and waits for them within the close's timeout. Returns undefined if none is running. */
-export function retire(context: RouterContext, { actors, moves = [], shutOut }: Retirement): Promise<void> | undefined {
+export function retire(context: KeyedContext, { actors, moves = [], shutOut }: Retirement): Promise<void> | undefined {
   const { clock, deadline } = context;
   const isAnyLoaded = (): boolean => actors().some(({ size }) => size > 0);
   const drain = (): Promise<unknown> => Promise.all(actors().map((each) => each.retire()));

@@ -3,13 +3,13 @@
 import type { ClockTimer } from "../../base/clock.ts";
 import { scheduleInBackground } from "../../base/waiting/background_timer.ts";
 import { runtimeOf } from "../../actor/system.ts";
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { KeyedContext } from "../router.ts";
 
 /** How long a wait lasts before it counts as stuck. That is when an ask with the default timeout fails. */
 export const STUCK_MS = 5_000;
 
 /** Logs every `STUCK_MS` that the keys of a kind wait for what `describeWait` returns, until the timer is cancelled. */
-export function logWhileStuck({ clock, system }: RouterContext, kind: string, describeWait: () => string): ClockTimer {
+export function logWhileStuck({ clock, system }: KeyedContext, kind: string, describeWait: () => string): ClockTimer {
   let timer = scheduleInBackground(clock, STUCK_MS, log);
   function log(): void {
     const message = `Keys of "${kind}" wait for ${describeWait()}`;

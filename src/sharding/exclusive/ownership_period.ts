@@ -16,7 +16,7 @@ import { CarriedStates, logLostState } from "../../keyed/actors/carried_states.t
 import { ExclusiveActors } from "../../keyed/actors/exclusive_actors.ts";
 import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import { logWhileStuck } from "../../keyed/actors/stuck_waits.ts";
-import { newClaimId } from "../../store/store.ts";
+import { newClaimId } from "../../keyed/claim_id.ts";
 import { PERIOD_POLL_MS } from "../limits.ts";
 import type { ExclusiveOptions } from "./exclusive_options.ts";
 import type { PeriodRef, Successor } from "../protocol/period_requests.ts";

@@ -8,7 +8,7 @@ import type { RouterContext } from "../../durable/shard/entity_router.ts";
 import type { ExclusiveActors } from "../../keyed/actors/exclusive_actors.ts";
 import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { Operation } from "../../keyed/routes.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 
 /** This node's lease on an in-memory shard. The shard has no commits to fence, so only the lease protects it. */

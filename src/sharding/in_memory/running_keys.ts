@@ -5,11 +5,11 @@
  */
 
 import type { SendOptions } from "../../actor/addr.ts";
-import type { RunningKey, RunningKeySource } from "../../durable/shard/entity_router.ts";
+import type { RunningKey, RunningKeySource } from "../../keyed/router.ts";
 import { entitiesClosedError } from "../../keyed/running_errors.ts";
-import { compareText } from "../../keyed/key_range.ts";
+import { compareText, type KeyRange } from "../../keyed/key_range.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
-import { type KeyRange, newClaimId } from "../../store/store.ts";
+import { newClaimId } from "../../keyed/claim_id.ts";
 import type { RunningKeysRequest } from "../protocol/peers.ts";
 import type { Ownership } from "../ownership/ownership.ts";
 import { RunningKeysResponder, type RunningKeysResponderOptions } from "./running_responder.ts";

@@ -12,7 +12,7 @@ import { scheduleInBackground } from "../../base/waiting/background_timer.ts";
 import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import { loadedKeys } from "../../keyed/actors/loaded_keys.ts";
 import { compareText } from "../../keyed/key_range.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import type { Peers, RunningKeysRequest, RunningKeysResponse, RunningPage } from "../protocol/peers.ts";
 

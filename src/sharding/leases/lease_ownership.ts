@@ -10,7 +10,7 @@
 import type { ClockTimer } from "../../base/clock.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { runtimeOf } from "../../actor/system.ts";
-import type { ShardLostError } from "../../durable/actor/gate.ts";
+import type { ShardLostError } from "../../keyed/errors.ts";
 import { HEARTBEAT_MS } from "../../keyed/limits.ts";
 import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { Shard } from "../../durable/shard/shard.ts";

@@ -13,7 +13,7 @@ import type { Shard } from "../../durable/shard/shard.ts";
 import { InboxReader } from "../../durable/inbox/reader.ts";
 import type { Inbox } from "../../store/inbox.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
-import type { KeyRange } from "../../store/store.ts";
+import type { KeyRange } from "../../keyed/key_range.ts";
 import type { Balancer } from "../ownership/balancer.ts";
 import { versionOf } from "../ownership/claims.ts";
 import { runningShard } from "../ownership/local_shards.ts";

@@ -4,8 +4,7 @@
  */
 
 import { sleep } from "../../base/waiting/delay.ts";
-import { ShardLostError, ShardMovedError } from "../../durable/actor/gate.ts";
-import { StoreError } from "../../keyed/errors.ts";
+import { ShardLostError, ShardMovedError, StoreError } from "../../keyed/errors.ts";
 import { BLOCKED } from "../../keyed/limits.ts";
 import { EarlierTells } from "../../durable/delivery/earlier_tells.ts";
 import { type Hosting, isHostedWorkflow } from "../../durable/shard/features.ts";
@@ -17,7 +16,7 @@ import { TimerPermits } from "../../durable/delivery/timer_permits.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
 import type { SharedShard } from "../../store/shared_store.ts";
 import type { Claim } from "../../store/store.ts";
-import { keyOf, kindOf } from "../../store/turn.ts";
+import { keyOf, kindOf } from "../../keyed/entity_id.ts";
 import type { LeasedSharding } from "../leases/stored.ts";
 import { forwardingOf } from "./forwarding.ts";
 import { LazyShard } from "./lazy_shard.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { ShardLostError, STORE_RESTARTED } from "../../durable/actor/gate.ts";
+import { ShardLostError, STORE_RESTARTED } from "../../keyed/errors.ts";
 import type { Claim } from "../../store/store.ts";
 import { HANDLER_ABORT_DELAY_MS } from "../limits.ts";
 import type { LeasedSharding } from "../leases/stored.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { ShardLostError } from "../../durable/actor/gate.ts";
+import { ShardLostError } from "../../keyed/errors.ts";
 import { isHostedWorkflow } from "../../durable/shard/features.ts";
 import { INBOX_KIND } from "../../store/inbox.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";

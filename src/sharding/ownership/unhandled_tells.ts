@@ -6,7 +6,8 @@
 import { Semaphore } from "../../base/waiting/semaphore.ts";
 import type { TellLookup } from "../../durable/actor/entity_host.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
-import { idOf, keyOf, kindOf, type TellId } from "../../store/turn.ts";
+import { idOf, type TellId } from "../../keyed/tell_id.ts";
+import { keyOf, kindOf } from "../../keyed/entity_id.ts";
 import { CACHED_TELL_IDS_MAX } from "../limits.ts";
 
 /**

@@ -10,7 +10,7 @@ import type { Origin } from "../../keyed/delivery.ts";
 import type { Push } from "../../durable/feed/protocol.ts";
 import type { JobLoan } from "../../durable/shard/features.ts";
 import type { Operation } from "../../keyed/routes.ts";
-import type { KeyRange } from "../../store/store.ts";
+import type { KeyRange } from "../../keyed/key_range.ts";
 import { IN_FLIGHT_WAIT_MS } from "../limits.ts";
 import { ownershipRequest } from "./owns_requests.ts";
 import type { PeerResponse } from "./peer_response.ts";

@@ -6,7 +6,7 @@
 
 import { runtimeCrypto } from "../../base/random.ts";
 import type { IncomingCall } from "../../actor/peers.ts";
-import { textHash } from "../../durable/actor/messages/turn_result.ts";
+import { textHash } from "../../keyed/text_hash.ts";
 import type { Heartbeat } from "../leases/heartbeat.ts";
 import type { PeerResponse } from "../protocol/peer_response.ts";
 import type { PeerRequest, Peers } from "../protocol/peers.ts";

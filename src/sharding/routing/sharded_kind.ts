@@ -32,7 +32,7 @@ import type { DurableEvent } from "../../keyed/events.ts";
 import { refuseAddresses } from "../../keyed/message_addresses.ts";
 import type { Mailboxes, Operation } from "../../keyed/routes.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
-import { keyOf } from "../../store/turn.ts";
+import { keyOf } from "../../keyed/entity_id.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { MoveWaits } from "./move_waits.ts";
 import { GATEWAY_REPLY_FORMAT, type GatewayReplyFormat } from "./json_callers.ts";

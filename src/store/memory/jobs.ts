@@ -20,7 +20,7 @@ import {
 } from "../jobs.ts";
 import { compareText } from "../../keyed/key_range.ts";
 import { AFTER_ALL_KEYS, encodeNumber, encodePart, NUMBER_LENGTH } from "../row_keys.ts";
-import { keyOf, kindOf } from "../turn.ts";
+import { keyOf, kindOf } from "../../keyed/entity_id.ts";
 
 /** Keeps the jobs of all shards, with the indexes of a database, and the terms of their dispatchers. */
 export class MemoryJobs {

@@ -16,7 +16,8 @@ import {
   type UndoneRange,
   type UnfinishedStatus,
 } from "../runs.ts";
-import { type EventRow, kindOf } from "../turn.ts";
+import type { EventRow } from "../turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 
 /** Keeps the rows of workflows by entity id. It has no index, so every read visits all of them. */
 export class MemoryRuns {

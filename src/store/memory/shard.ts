@@ -4,10 +4,11 @@
  */
 
 import { partitionPoint } from "../../base/data/partition_point.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_LENGTH } from "../limits.ts";
 import type { ActorWrites, Batch, PositionedEvent } from "../batch.ts";
 import type { CensusRequest, JobCensus, JobHead, JobRead, JobState, LenderField } from "../jobs.ts";
-import { compareText, keysIn } from "../../keyed/key_range.ts";
+import { compareText, type KeyRange, keysIn } from "../../keyed/key_range.ts";
 import type { CollectionRow, Span, StoredCollection } from "../rows.ts";
 import {
   type FoundRun,
@@ -30,22 +31,13 @@ import {
   type FirstState,
   type HistoryPage,
   isLastPage,
-  type KeyRange,
   type Loaded,
   type RecordedEvent,
   type StoredProjection,
 } from "../store.ts";
-import {
-  entityIdOf,
-  type IdempotencyRecord,
-  idOf,
-  keyOf,
-  kindOf,
-  type StateRow,
-  type TellId,
-  type TellRow,
-  type TimerRow,
-} from "../turn.ts";
+import type { IdempotencyRecord, StateRow, TellRow, TimerRow } from "../turn.ts";
+import { entityIdOf, keyOf, kindOf } from "../../keyed/entity_id.ts";
+import { idOf, type TellId } from "../../keyed/tell_id.ts";
 import { MemoryCollections } from "./collections.ts";
 import { MemoryCommitRecords } from "./commit_records.ts";
 import { MemoryCodeVersions } from "./code_versions.ts";

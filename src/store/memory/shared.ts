@@ -6,18 +6,11 @@
 import type { Clock } from "../../base/clock.ts";
 import { LEASE_MS } from "../../keyed/limits.ts";
 import type { Batch } from "../batch.ts";
-import { compareText, keysIn } from "../../keyed/key_range.ts";
+import { compareText, type KeyRange, keysIn } from "../../keyed/key_range.ts";
 import type { FoundRun, RunRange, RunRow, RunTally, UndoneRange } from "../runs.ts";
 import type { Lease, OwnedShard, SharedShard, SharedStore, TakeConditions, TakeResult } from "../shared_store.ts";
-import {
-  type Claim,
-  type CodeVersionRow,
-  type Commit,
-  type FirstState,
-  type KeyRange,
-  newClaimId,
-  type StoredProjection,
-} from "../store.ts";
+import type { Claim, CodeVersionRow, Commit, FirstState, StoredProjection } from "../store.ts";
+import { newClaimId } from "../../keyed/claim_id.ts";
 import { storeTime } from "../store_time.ts";
 import { MemoryCodeVersions } from "./code_versions.ts";
 import { lastEndedRuns, newestRuns, tallyOf } from "./runs.ts";

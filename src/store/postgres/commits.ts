@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import { COMMIT_LENGTH_MAX } from "../../keyed/limits.ts";
+import { COMMIT_LENGTH_MAX } from "../limits.ts";
 import type { Commit } from "../store.ts";
 import { type BatchedCall, Batcher, bisect } from "./batcher.ts";
 import { type CommitArguments, commitArgumentsOf, type ShardCommit } from "./commit_arguments.ts";

@@ -4,10 +4,12 @@
  */
 
 import { ignore } from "../../base/waiting/ignore.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_LENGTH } from "../limits.ts";
 import { ExportWriter, IS_ACTOR_COLLECTION } from "../export_writer.ts";
 import { INBOX_KIND } from "../inbox.ts";
-import { afterPrefix, entityIdOf, kindOf } from "../turn.ts";
+import { afterPrefix } from "../turn.ts";
+import { entityIdOf, kindOf } from "../../keyed/entity_id.ts";
 import { arrayOf } from "./arrays.ts";
 import { sentJobFrom } from "./jobs.ts";
 import type { TransactionSession } from "./statement_runner.ts";

@@ -5,13 +5,14 @@
 
 import { ignore } from "../../base/waiting/ignore.ts";
 import { StoreError } from "../../keyed/errors.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_LENGTH } from "../limits.ts";
 import { newLineReader } from "../exported_lines.ts";
 import type { IncomingRow } from "../incoming_rows.ts";
 import { readImport } from "../import_source.ts";
 import { INBOX_KIND } from "../inbox.ts";
-import { newClaimId } from "../store.ts";
-import { entityIdOf, kindOf } from "../turn.ts";
+import { newClaimId } from "../../keyed/claim_id.ts";
+import { entityIdOf, kindOf } from "../../keyed/entity_id.ts";
 import { arrayOf } from "./arrays.ts";
 import type { PostgresEngine } from "./engine.ts";
 import * as sql from "./statements.ts";

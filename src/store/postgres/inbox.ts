@@ -3,10 +3,9 @@
  * @module
  */
 
-import { PAGE_LENGTH } from "../../keyed/limits.ts";
+import { INBOX_OTHER_KINDS_MAX, PAGE_LENGTH } from "../limits.ts";
 import { type Inbox, INBOX_KIND, type InboxHead, type InboxPage, type InboxRequest, type InboxRow } from "../inbox.ts";
-import { INBOX_OTHER_KINDS_MAX } from "../limits.ts";
-import { entityIdOf, kindOf } from "../turn.ts";
+import { entityIdOf, kindOf } from "../../keyed/entity_id.ts";
 import { arrayOf } from "./arrays.ts";
 import type { PostgresRow } from "./client.ts";
 import type { PostgresEngine } from "./engine.ts";

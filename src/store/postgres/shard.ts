@@ -10,25 +10,11 @@ import type { CensusRequest, JobCensus, JobHead, JobRead, JobState, LenderField 
 import { type CollectionRow, rowsWithin, type Span, type StoredCollection } from "../rows.ts";
 import { type JournalKey, journalRange, type ListedRun, type RunCounts, type UnfinishedStatus } from "../runs.ts";
 import type { SharedShard, TakeConditions, TakeResult } from "../shared_store.ts";
-import {
-  type Claim,
-  type Commit,
-  type DueTimer,
-  type HistoryPage,
-  isLastPage,
-  type Loaded,
-  newClaimId,
-} from "../store.ts";
-import {
-  type IdempotencyRecord,
-  keyOf,
-  kindOf,
-  messageMetadataFrom,
-  type StateRow,
-  type TellId,
-  type TellRow,
-  type TimerRow,
-} from "../turn.ts";
+import { type Claim, type Commit, type DueTimer, type HistoryPage, isLastPage, type Loaded } from "../store.ts";
+import { newClaimId } from "../../keyed/claim_id.ts";
+import { type IdempotencyRecord, messageMetadataFrom, type StateRow, type TellRow, type TimerRow } from "../turn.ts";
+import { keyOf, kindOf } from "../../keyed/entity_id.ts";
+import type { TellId } from "../../keyed/tell_id.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { PostgresCommitRecords } from "./commit_records.ts";
 import { countJobs, readJobs } from "./jobs.ts";

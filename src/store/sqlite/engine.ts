@@ -33,23 +33,22 @@ import {
   type FirstState,
   type HistoryPage,
   isLastPage,
-  type KeyRange,
   type Loaded,
-  newClaimId,
   type RecordedEvent,
   type StoredProjection,
 } from "../store.ts";
+import type { KeyRange } from "../../keyed/key_range.ts";
+import { newClaimId } from "../../keyed/claim_id.ts";
 import {
   afterPrefix,
-  entityIdOf,
   type IdempotencyRecord,
-  keyOf,
   messageMetadataFrom,
   type StateRow,
-  type TellId,
   type TellRow,
   type TimerRow,
 } from "../turn.ts";
+import { entityIdOf, keyOf } from "../../keyed/entity_id.ts";
+import type { TellId } from "../../keyed/tell_id.ts";
 import { StampWatch } from "./lock_stamp.ts";
 import { ReadBatcher } from "./reads.ts";
 import type { LockedFile, ThreadQuery } from "./requests.ts";

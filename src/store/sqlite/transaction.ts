@@ -7,7 +7,8 @@ import type { ActorWrites } from "../batch.ts";
 import { jobValuesOf } from "../job_sql.ts";
 import type { RowWrites } from "../rows.ts";
 import { NO_TAGS } from "../runs.ts";
-import { DELETED, kindOf } from "../turn.ts";
+import { DELETED } from "../turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import { type Statement, STATEMENT_NUMBERS } from "./statements.ts";
 
 /**

@@ -10,7 +10,7 @@ import type { EncodeOptions } from "../../values/encode.ts";
 import { asFields } from "../../values/fallbacks.ts";
 import { inOlderForm, OLDER_FORM, valueOfOlderForm } from "../../values/older_form.ts";
 import { trimmingErrors } from "../../values/trimmed_errors.ts";
-import { RESULT_LENGTH_MAX } from "../../keyed/limits.ts";
+import { RESULT_LENGTH_MAX } from "../limits.ts";
 import { decode, encode } from "../../keyed/value/storable.ts";
 
 export { isEqual } from "../../keyed/value/storable.ts";

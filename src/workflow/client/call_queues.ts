@@ -10,9 +10,9 @@ import type { Clock } from "../../base/clock.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { Semaphore, type SemaphoreWaiter } from "../../base/waiting/semaphore.ts";
 import { MailboxFullError } from "../../actor/errors/message_errors.ts";
-import { overloadError } from "../../durable/actor/messages/overload.ts";
+import { overloadError } from "../../keyed/errors.ts";
 import type { LoadShedder } from "../../durable/actor/load_shedder.ts";
-import { LARGE_LENGTH } from "../../keyed/limits.ts";
+import { LARGE_LENGTH } from "../../durable/limits.ts";
 import { exceedsMemoryLimit } from "../../durable/memory/memory_pressure.ts";
 import { CALLS_BURST_MS, LARGE_CALL_LIMITS, WAITING_CALL_LIMITS, WORKFLOW_CALLS_MAX } from "../limits.ts";
 

@@ -15,7 +15,7 @@ import type { DurableEvent } from "../../keyed/events.ts";
 import { OPERATION_TIMEOUT_MS } from "../../keyed/limits.ts";
 import { EntityAddress } from "../../keyed/entity_ref.ts";
 import type { Operation, OperationRoutes, Routes } from "../../keyed/routes.ts";
-import { kindOf } from "../../store/turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import type { JournalMessage } from "../journal/journal.ts";
 import { POLLS_MAX, REMOTE_WAITS_MAX, RESULT_POLL_BACKOFF } from "../limits.ts";
 import type { OutputsHost } from "../output/reader.ts";

@@ -4,7 +4,7 @@
  */
 
 import { randomUuid } from "../../base/random.ts";
-import { entityIdOf, keyOf, kindOf } from "../../store/turn.ts";
+import { entityIdOf, keyOf, kindOf } from "../../keyed/entity_id.ts";
 import { decodeValue } from "../../store/value/workflow_values.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Entry, Selector } from "../history/commands.ts";

@@ -6,7 +6,7 @@
 import { textOf } from "../../base/data/error_text.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { advisoryWarnings, type DurableEvent } from "../../keyed/events.ts";
-import { entityIdOf, keyOf, kindOf } from "../../store/turn.ts";
+import { entityIdOf, keyOf, kindOf } from "../../keyed/entity_id.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import { refuseFork } from "../history/fork.ts";
 import { type ForkRisk, textOfRisk } from "../history/fork_risks.ts";

@@ -13,7 +13,7 @@ import { checkKey, typeIn } from "../../keyed/kind.ts";
 import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import { optional } from "../../keyed/optional.ts";
 import { throwCallError } from "../../keyed/attempt_scope.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { decode, encodeMessage } from "../../keyed/value/storable.ts";
 import { checkSize, decodeValue, encodeValue, reasonOf } from "../../store/value/workflow_values.ts";
 import type { EarlyOptions, WorkflowRef } from "../api/kind.ts";

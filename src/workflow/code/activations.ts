@@ -16,7 +16,7 @@ import { onNewRejection } from "../../actor/errors/errors.ts";
 import { type AsyncVariable, newAsyncVariable } from "../../base/platform/async_variable.ts";
 import { type Exchangeable, GlobalsExchange } from "../../base/platform/exchange.ts";
 import { interceptRejections } from "../../actor/runtime/reporting/rejections.ts";
-import { causesOf } from "../api/errors.ts";
+import { causesOf } from "../../durable/repair/causes.ts";
 import { UNCANCELLABLE_RACE_WARNING } from "./bare_races.ts";
 import { combinators, type RaceWatcher } from "./races.ts";
 import { type DeterministicReader, readOnlyWarning, timeAndRandom } from "./time_and_random.ts";

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { causesOf, describeWithCauses } from "../api/errors.ts";
+import { causesOf, describeWithCauses } from "../../durable/repair/causes.ts";
 import type { Warning } from "../api/warning.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import { asRejection, isBug } from "../history/refusal.ts";

@@ -6,7 +6,7 @@
  */
 
 import { ignore } from "../../base/waiting/ignore.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { encodeValue, isEqual } from "../../store/value/workflow_values.ts";
 import { type Command, hasUndo, type OutgoingCommand, type Selector, targetOf } from "../history/commands.ts";
 import type { ForkRisk } from "../history/fork_risks.ts";

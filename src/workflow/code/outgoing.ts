@@ -8,7 +8,7 @@ import { refuseText } from "../../base/options/check_number.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { randomUuid } from "../../base/random.ts";
 import { checkKey, isWorkflow, type Kind, typeIn } from "../../keyed/kind.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { encodeMessage } from "../../keyed/value/storable.ts";
 import { checkSize, encodeValue, reasonOf } from "../../store/value/workflow_values.ts";
 import type { CallOptions } from "../api/code.ts";

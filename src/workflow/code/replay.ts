@@ -8,7 +8,8 @@ import { ignore } from "../../base/waiting/ignore.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { VALUE_LENGTH_MAX } from "../../keyed/limits.ts";
 import { decodeValue, encodeValue, isEqual } from "../../store/value/workflow_values.ts";
-import { causesOf, HeldError, MismatchError } from "../api/errors.ts";
+import { HeldError, MismatchError } from "../api/errors.ts";
+import { causesOf } from "../../durable/repair/causes.ts";
 import type { StepDefaults } from "../api/step_defaults.ts";
 import type { Warning } from "../api/warning.ts";
 import {

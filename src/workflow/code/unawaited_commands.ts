@@ -12,7 +12,8 @@
  * @module
  */
 
-import { CancelledError, causesOf } from "../api/errors.ts";
+import { CancelledError } from "../api/errors.ts";
+import { causesOf } from "../../durable/repair/causes.ts";
 import type { Warning } from "../api/warning.ts";
 import { COMMANDS, type Settlement } from "../history/commands.ts";
 import type { Retries } from "../history/lifecycle.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { describeWithCauses } from "../api/errors.ts";
+import { describeWithCauses } from "../../durable/repair/causes.ts";
 import type { Warning } from "../api/warning.ts";
 import { asRejection, isBug } from "../history/refusal.ts";
 import type { Activations } from "./activations.ts";

@@ -4,8 +4,8 @@
  */
 
 import type { ErrorCode } from "../../keyed/error_codes.ts";
-import { PAGE_LENGTH } from "../../keyed/limits.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { PAGE_LENGTH } from "../../store/limits.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { StoredRejection } from "./refusal.ts";
 import type { DurableAddress } from "./watcher.ts";
 

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { DurableAddress } from "./watcher.ts";
 
 /** A risk that the trial replay has found. A risk with a `child` applies only if that child's state confirms it. */

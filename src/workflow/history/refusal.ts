@@ -11,7 +11,7 @@ import { asJson } from "../../values/fallbacks.ts";
 import { carriedError } from "../../values/thrown.ts";
 import { trimmedError, trimmingRequests } from "../../values/trimmed_errors.ts";
 import type { ErrorCode } from "../../keyed/error_codes.ts";
-import { RESULT_LENGTH_MAX } from "../../keyed/limits.ts";
+import { RESULT_LENGTH_MAX } from "../../store/limits.ts";
 import {
   type ClassOfRejection,
   classOfRejection,
@@ -21,14 +21,8 @@ import {
 } from "../../keyed/value/rejections.ts";
 import { decode, uncheckedText } from "../../keyed/value/storable.ts";
 import { decodeValue, encodeValue, LOSSLESS_ERROR_ENCODING } from "../../store/value/workflow_values.ts";
-import {
-  AgainError,
-  CancelledError,
-  causesOf,
-  describeWithCauses,
-  isSuppressedError,
-  StepGivenUpError,
-} from "../api/errors.ts";
+import { AgainError, CancelledError, StepGivenUpError } from "../api/errors.ts";
+import { causesOf, describeWithCauses, isSuppressedError } from "../../durable/repair/causes.ts";
 import { ERROR_FIELDS_LENGTH_MAX } from "../limits.ts";
 import { lengthOfResult } from "./commands.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import type { Message } from "../../actor/message.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { StepResult } from "./commands.ts";
 
 /** A durable actor or a workflow. */

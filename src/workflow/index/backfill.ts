@@ -8,7 +8,7 @@ import { ActorHeldError } from "../../keyed/errors.ts";
 import { PAGE_ROWS } from "../../keyed/limits.ts";
 import { BackfillScans } from "../../durable/index/backfill_scans.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 
 const INDEX_REQUEST: IndexRequest = { type: "index" };
 

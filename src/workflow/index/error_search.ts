@@ -5,8 +5,8 @@
 
 import { causeOf } from "../../base/data/error_cause.ts";
 import { keepStart } from "../../base/data/short_text.ts";
-import { textHash } from "../../durable/actor/messages/turn_result.ts";
-import { RUN_ERROR_LENGTH_MAX } from "../../keyed/limits.ts";
+import { textHash } from "../../keyed/text_hash.ts";
+import { RUN_ERROR_LENGTH_MAX } from "../limits.ts";
 import type { ListedWorkflow } from "./list.ts";
 import { listedErrorOf } from "./run_row.ts";
 

@@ -8,7 +8,7 @@ import { isRecord } from "../../base/data/is_record.ts";
 import { fromBase64Url, toBase64Url } from "../../base/data/base64url.ts";
 import { shown } from "../../keyed/kind.ts";
 import { type FoundRun, type RunPosition, type RunRow, STATUSES } from "../../store/runs.ts";
-import { entityIdOf, keyOf } from "../../store/turn.ts";
+import { entityIdOf, keyOf } from "../../keyed/entity_id.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
 import type { ListedWorkflow } from "./list.ts";
 import { FILTER_FLAGS, tagOf } from "./run_row.ts";

@@ -4,7 +4,8 @@
  */
 
 import { checkNumber } from "../../base/options/check_number.ts";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_ROWS } from "../../keyed/limits.ts";
+import { PAGE_LENGTH } from "../../store/limits.ts";
 import { decodeValue } from "../../store/value/workflow_values.ts";
 import type { HistoryEntry, HistoryError, HistoryOptions, WorkflowHistory } from "../api/history.ts";
 import {

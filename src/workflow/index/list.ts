@@ -8,10 +8,10 @@ import { backoffMs } from "../../base/waiting/backoff.ts";
 import { checkNumber } from "../../base/options/check_number.ts";
 import { sleep } from "../../base/waiting/delay.ts";
 import { StoreError } from "../../keyed/errors.ts";
-import { INDEX_POLL, INDEX_WAIT_MS } from "../../keyed/limits.ts";
+import { INDEX_POLL, INDEX_WAIT_MS } from "../../durable/limits.ts";
 import { optional } from "../../keyed/optional.ts";
 import { compareRuns, type FoundRun, type RunPosition, type RunStore, type RunTally } from "../../store/runs.ts";
-import { keyOf } from "../../store/turn.ts";
+import { keyOf } from "../../keyed/entity_id.ts";
 import { COUNTED_RUNS_PER_PAGE, LISTED_RUNS_MAX } from "../limits.ts";
 import {
   cursorOf,

@@ -10,7 +10,7 @@ import { RETRY } from "../../keyed/limits.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
 import type { ListedRun, RunChange } from "../../store/runs.ts";
 import { isLastPage } from "../../store/store.ts";
-import { keyOf } from "../../store/turn.ts";
+import { keyOf } from "../../keyed/entity_id.ts";
 import type { Backfill } from "./backfill.ts";
 
 /** A committed change to a `run` row, with the shard's commit `position`. */

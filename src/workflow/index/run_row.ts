@@ -3,7 +3,7 @@
  * @module
  */
 
-import { RUN_ERROR_LENGTH_MAX } from "../../keyed/limits.ts";
+import { RUN_ERROR_LENGTH_MAX, RUN_ERRORS_MAX, RUN_ERRORS_PENDING_MAX } from "../limits.ts";
 import { optional } from "../../keyed/optional.ts";
 import { type FoundRun, isEnded, NO_TAGS, type RunChange, type RunRow, UNFINISHED_STATUSES } from "../../store/runs.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
@@ -11,7 +11,6 @@ import type { Hold } from "../history/history.ts";
 import { type HistoryView, holdOf, isPaused, outcomeOf } from "../history/lifecycle.ts";
 import { textOfRejection } from "../history/refusal.ts";
 import { statusKindOf } from "../history/status.ts";
-import { RUN_ERRORS_MAX, RUN_ERRORS_PENDING_MAX } from "../limits.ts";
 import type { ListedWorkflow } from "./list.ts";
 
 /** A boolean property, such as being paused, by which workflows can be filtered. */

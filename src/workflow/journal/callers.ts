@@ -4,7 +4,7 @@
  */
 
 import type { TurnContext } from "../../durable/actor/turn/turn_context.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { StepResult } from "../history/commands.ts";
 import {
   type HistoryView,

@@ -8,7 +8,7 @@
  * @module
  */
 
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { decode } from "../../keyed/value/storable.ts";
 import { type Entry, lengthOfOutcome, type OutgoingCommand, pageEnd, type Settlement } from "../history/commands.ts";
 import { beforeNextMessage, overdueWaits } from "../history/inbox.ts";

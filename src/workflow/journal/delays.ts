@@ -7,7 +7,7 @@
 import { checkNumber } from "../../base/options/check_number.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { shown } from "../../keyed/kind.ts";
-import { DELAY_MAX_MS } from "../../keyed/limits.ts";
+import { DELAY_MAX_MS } from "../limits.ts";
 import { HeldError } from "../api/errors.ts";
 import type { WorkflowOptions } from "../api/kind.ts";
 

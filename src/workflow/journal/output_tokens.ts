@@ -6,7 +6,7 @@
 
 import type { TurnContext } from "../../durable/actor/turn/turn_context.ts";
 import { shortId } from "../../durable/feed/short_id.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { WriteToken } from "../history/history.ts";
 import { type HistoryView, isUnderWay } from "../history/lifecycle.ts";
 import { type ExpireOutput, OUTPUTS } from "../output/actor.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { decodeValue, isEqual } from "../../store/value/workflow_values.ts";
 import { type HistoryView, isEnding, phaseOf, roundOf, willBeUndone } from "../history/lifecycle.ts";
 import type { DurableAddress, Watcher } from "../history/watcher.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import { deliveryFailed } from "../../durable/delivery/delivery_retries.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { deliveryFailed } from "../../keyed/events.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { decode } from "../../keyed/value/storable.ts";
 import type { Entry } from "../history/commands.ts";
 import { envelopeOf, type Inbox, type InboxEnvelope, selectorMatches } from "../history/inbox.ts";

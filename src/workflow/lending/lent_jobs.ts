@@ -10,7 +10,7 @@ import { ignore } from "../../base/waiting/ignore.ts";
 import type { JobLoan } from "../../durable/shard/features.ts";
 import { mailboxClosedError } from "../../keyed/actors/loaded_actors.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { ChangeLoan } from "../journal/requests.ts";
 import { LOAN_VISITS } from "../limits.ts";
 import type { WorkflowOperation } from "../run/operations.ts";

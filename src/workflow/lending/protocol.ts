@@ -19,7 +19,7 @@
  */
 
 import type { JobLoan } from "../../durable/shard/features.ts";
-import { newClaimId } from "../../store/store.ts";
+import { newClaimId } from "../../keyed/claim_id.ts";
 import { LOAN_INVITATIONS_MAX } from "../limits.ts";
 import type { WorkflowOperation } from "../run/operations.ts";
 

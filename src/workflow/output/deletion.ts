@@ -5,9 +5,9 @@
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import { DELIVERY_TIMEOUT_MS } from "../../keyed/limits.ts";
+import { DELIVERY_TIMEOUT_MS } from "../../durable/limits.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { OUTPUTS } from "./actor.ts";
 
 /**

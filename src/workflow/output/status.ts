@@ -8,9 +8,9 @@ import { CinemaError } from "../../actor/errors/errors.ts";
 import { MessageError } from "../../actor/errors/message_errors.ts";
 import { withCode } from "../../keyed/error_codes.ts";
 import { ActorHeldError } from "../../keyed/errors.ts";
-import { FOLLOW_RENEW_MS } from "../../keyed/limits.ts";
+import { FOLLOW_RENEW_MS } from "../../durable/limits.ts";
 import type { OperationRoutes } from "../../keyed/routes.ts";
-import { entityIdOf, kindOf } from "../../store/turn.ts";
+import { entityIdOf, kindOf } from "../../keyed/entity_id.ts";
 import type { StepResult } from "../history/commands.ts";
 import { type IdentifyOutput, OUTPUTS } from "./actor.ts";
 

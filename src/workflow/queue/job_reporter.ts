@@ -4,9 +4,9 @@
  */
 
 import { queueInRootContext } from "../../base/platform/root_context.ts";
-import { DELIVERY_TIMEOUT_MS } from "../../keyed/limits.ts";
+import { DELIVERY_TIMEOUT_MS } from "../../durable/limits.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { JOB_REPORTS_MAX } from "./limits.ts";
 import { type JobChange, type JobReport, QUEUE_KIND } from "./messages.ts";
 import type { Limits } from "./options.ts";

@@ -5,7 +5,7 @@
 
 import { checkNumber } from "../../base/options/check_number.ts";
 import { shown } from "../../keyed/kind.ts";
-import { DELAY_MAX_MS } from "../../keyed/limits.ts";
+import { DELAY_MAX_MS } from "../limits.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
 
 /**

@@ -5,7 +5,7 @@
 
 import { checkNumber, shown } from "../../base/options/check_number.ts";
 import { type KnownOptions, refuseUnknown } from "../../base/options/check_options.ts";
-import { DELAY_MAX_MS } from "../../keyed/limits.ts";
+import { DELAY_MAX_MS } from "../limits.ts";
 import type { Limits, QueueOverrides } from "./options.ts";
 
 /** A change of some fields of `T`. `null` removes a field, and a field that is not named keeps its value. */

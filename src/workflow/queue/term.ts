@@ -7,10 +7,11 @@ import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Sleeper } from "../../base/waiting/delay.ts";
 import { MessageError } from "../../actor/errors/message_errors.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../../actor/message.ts";
-import { DELIVERY_TIMEOUT_MS, RETRY } from "../../keyed/limits.ts";
+import { RETRY } from "../../keyed/limits.ts";
+import { DELIVERY_TIMEOUT_MS } from "../../durable/limits.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { newClaimId } from "../../store/store.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { newClaimId } from "../../keyed/claim_id.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { type DecisionReply, type Grant, type Judgement, QUEUE_KIND } from "./messages.ts";
 import type { QueueMessage } from "./queue_actor.ts";
 

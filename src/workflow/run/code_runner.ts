@@ -12,9 +12,11 @@
  */
 
 import { ignore } from "../../base/waiting/ignore.ts";
-import { LARGE_LENGTH, PAGE_LENGTH } from "../../keyed/limits.ts";
+import { LARGE_LENGTH } from "../../durable/limits.ts";
+import { PAGE_LENGTH } from "../../store/limits.ts";
 import type { WorkState } from "../history/history.ts";
-import { entityIdOf, type IdempotencyRecordId } from "../../store/turn.ts";
+import type { IdempotencyRecordId } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { HeldError } from "../api/errors.ts";
 import { loanLimitError, sizeLimitError } from "../code/overflow.ts";
 import { never, type Replay } from "../code/replay.ts";

@@ -4,7 +4,8 @@
  * @module
  */
 
-import { LARGE_LENGTH, PAGE_LENGTH } from "../../keyed/limits.ts";
+import { LARGE_LENGTH } from "../../durable/limits.ts";
+import { PAGE_LENGTH } from "../../store/limits.ts";
 import { historyBytesMax, warnOfLargeHistory } from "../../durable/memory/large_history.ts";
 import { largeActors } from "../../durable/memory/memory_pressure.ts";
 import { type Entry, lengthOfEntry } from "../history/commands.ts";

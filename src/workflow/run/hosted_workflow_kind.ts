@@ -7,7 +7,7 @@ import type { Runtime } from "../../actor/runtime/life/runtime.ts";
 import { Queue } from "../../base/data/queue.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
 import type { AnyMessage } from "../../actor/message.ts";
-import { checkIdleTimeout } from "../../durable/actor/hosted_kind.ts";
+import { checkIdleTimeout } from "../../keyed/kind.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
 import { IDLE_TIMEOUT_MS } from "../../keyed/limits.ts";
 import type { HostedWorkflow } from "../../durable/shard/features.ts";

@@ -8,7 +8,7 @@ import type { Clock } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { optional } from "../../keyed/optional.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { keyOf } from "../../store/turn.ts";
+import { keyOf } from "../../keyed/entity_id.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Hold } from "../history/history.ts";
 import { holdOf, phaseOf } from "../history/lifecycle.ts";

@@ -21,7 +21,7 @@ import type { RunningStep } from "../../keyed/event_loop.ts";
 import { oversizedHistoryText } from "../../durable/memory/large_history.ts";
 import type { ReceiptIds } from "../../durable/repair/receipts.ts";
 import type { Resumption } from "../../durable/crashes/resume_guard.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { HeldError, stackOf } from "../api/errors.ts";
 import { never } from "../code/replay.ts";
 import type { Hold, WorkState } from "../history/history.ts";

@@ -9,10 +9,10 @@ import { ignore } from "../../base/waiting/ignore.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import type { TellPacer } from "../../durable/shard/features.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { kindOf } from "../../store/turn.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import type { Call, Start, Watch } from "../journal/requests.ts";
 import { QUEUE_JOIN_MS } from "../limits.ts";
-import { workflowsIn } from "./workflows.ts";
+import { workflowsIn } from "./workflows_in.ts";
 
 /** The in-flight workflow starts from one sender to one kind. */
 interface StartChain {

@@ -5,7 +5,8 @@
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import { entityIdOf, type IdempotencyRecordId } from "../../store/turn.ts";
+import type { IdempotencyRecordId } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { OpenTransaction } from "../history/transactions.ts";
 import type { JournalMessage } from "../journal/journal.ts";
 import { TRANSACTION_CLOSE_WAIT_MS } from "../limits.ts";

@@ -25,7 +25,7 @@ import { readReceipt, type ReceiptIds } from "../../durable/repair/receipts.ts";
 import { type ResumeGuard, Resumption } from "../../durable/crashes/resume_guard.ts";
 import type { Operation } from "../../keyed/routes.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { entityIdOf, keyOf } from "../../store/turn.ts";
+import { entityIdOf, keyOf } from "../../keyed/entity_id.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Warning } from "../api/warning.ts";
 import { forkCalls } from "../code/fork_replay.ts";
@@ -109,12 +109,6 @@ interface SkipTarget {
 
 /** A cached description of the journal's initial state, which is the same for all shards and kinds. */
 let journalState: StateDescription | undefined;
-
-/** The workflows of a shard, by the name of their kind. */
-export function workflowsIn(shard: Shard): ReadonlyMap<string, Workflows> {
-  // `Shard` declares these objects with the narrower `ShardWorkflows` interface.
-  return shard.workflows as Map<string, Workflows>;
-}
 
 /** Runs the workflows of one kind in one shard, and performs the operations on them. */
 export class Workflows implements RunHost, ShardWorkflows {

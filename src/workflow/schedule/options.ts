@@ -4,7 +4,7 @@
  */
 
 import { shown } from "../../keyed/kind.ts";
-import { DELAY_MAX_MS } from "../../keyed/limits.ts";
+import { DELAY_MAX_MS } from "../limits.ts";
 import { encodeValue } from "../../store/value/workflow_values.ts";
 import { type KnownOptions, refuseUnknown } from "../../base/options/check_options.ts";
 import { Calendar } from "./calendar.ts";

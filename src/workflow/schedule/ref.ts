@@ -10,7 +10,7 @@ import type { Routes } from "../../keyed/routes.ts";
 import { checkKey } from "../../keyed/kind.ts";
 import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import { OPERATION_TIMEOUT_MS } from "../../keyed/limits.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { decodeValue } from "../../store/value/workflow_values.ts";
 import { SCHEDULE_NAME_LENGTH_MAX } from "./limits.ts";
 import { backfillTimeOf, specOf } from "./options.ts";

@@ -28,7 +28,7 @@ import { warn } from "../../base/log.ts";
 import { RETRY } from "../../keyed/limits.ts";
 import { reserveRetryTime } from "../queue/client.ts";
 import type { Booking } from "../queue/messages.ts";
-import { entityIdOf } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { Warning } from "../api/warning.ts";
 import { never } from "../code/replay.ts";
 import {

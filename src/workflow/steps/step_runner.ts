@@ -3,9 +3,10 @@
  * @module
  */
 
-import { PAGE_LENGTH } from "../../keyed/limits.ts";
+import { PAGE_LENGTH } from "../../store/limits.ts";
 import type { ReceiptIds } from "../../durable/repair/receipts.ts";
-import { entityIdOf, type IdempotencyRecordId } from "../../store/turn.ts";
+import type { IdempotencyRecordId } from "../../store/turn.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
 import { decodeValue } from "../../store/value/workflow_values.ts";
 import type { HeldError } from "../api/errors.ts";
 import type { Step } from "../code/pending.ts";

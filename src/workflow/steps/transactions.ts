@@ -24,7 +24,8 @@ import {
 } from "../../store/commit_records.ts";
 import { type Transaction, withAdvice } from "../../store/postgres/transaction.ts";
 import type { ShardStore } from "../../store/store.ts";
-import { type IdempotencyRecordId, keyOf } from "../../store/turn.ts";
+import type { IdempotencyRecordId } from "../../store/turn.ts";
+import { keyOf } from "../../keyed/entity_id.ts";
 import { decodeValue, encodeWholeValue } from "../../store/value/workflow_values.ts";
 import type { StepContext } from "../api/code.ts";
 import { inTransaction } from "../api/database.ts";

@@ -1,7 +1,8 @@
 // What collections rely on, for every store: the rules of `RowStore`.
 
 import { assertEquals } from "@std/assert";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../../src/keyed/limits.ts";
+import { PAGE_ROWS } from "../../../src/keyed/limits.ts";
+import { PAGE_LENGTH } from "../../../src/store/limits.ts";
 import { AFTER_ALL_KEYS, encodeKey } from "../../../src/store/row_keys.ts";
 import type { RowStore, Span } from "../../../src/store/rows.ts";
 import type { ExclusiveStore } from "../../../src/store/store.ts";

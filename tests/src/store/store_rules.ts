@@ -1,7 +1,8 @@
 // What the engine relies on, for every store: the rules of `ExclusiveStore`.
 
 import { assert, assertEquals } from "@std/assert";
-import { PAGE_LENGTH, PAGE_ROWS } from "../../../src/keyed/limits.ts";
+import { PAGE_ROWS } from "../../../src/keyed/limits.ts";
+import { PAGE_LENGTH } from "../../../src/store/limits.ts";
 import type { PositionedEvent } from "../../../src/store/batch.ts";
 import { type RunChange, type RunRange, STATUSES } from "../../../src/store/runs.ts";
 import { type DueTimer, type ExclusiveStore, isLastPage } from "../../../src/store/store.ts";

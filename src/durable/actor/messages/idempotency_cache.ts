@@ -3,7 +3,7 @@
  * @module
  */
 
-import { COMMIT_LENGTH_MAX } from "../../../keyed/limits.ts";
+import { COMMIT_LENGTH_MAX } from "../../../store/limits.ts";
 import type { IdempotencyRecord } from "../../../store/turn.ts";
 import { CACHED_IDEMPOTENCY_RECORDS_MAX, CACHED_REPLY_LENGTH_MAX } from "../limits.ts";
 

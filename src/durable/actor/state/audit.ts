@@ -5,7 +5,7 @@
  */
 
 import { hash } from "../../../base/data/rendezvous.ts";
-import { SMALL_STATE_LENGTH } from "../../../keyed/limits.ts";
+import { SMALL_STATE_LENGTH } from "../../limits.ts";
 import { differences, type Path, pathText } from "../../../keyed/value/paths.ts";
 import {
   copyOf,

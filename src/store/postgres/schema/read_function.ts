@@ -4,7 +4,8 @@
  * @module
  */
 
-import { PAGE_LENGTH, PAGE_ROWS } from "../../../keyed/limits.ts";
+import { PAGE_ROWS } from "../../../keyed/limits.ts";
+import { PAGE_LENGTH } from "../../limits.ts";
 import type { ReadName } from "./reads.ts";
 import { FIXED_PLANS, tagHash } from "./sql.ts";
 

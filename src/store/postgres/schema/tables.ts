@@ -5,7 +5,7 @@
  */
 
 import { shardOf } from "../../../keyed/shard_of.ts";
-import { keyOf, kindOf } from "../../turn.ts";
+import { keyOf, kindOf } from "../../../keyed/entity_id.ts";
 import { FORMAT_1 } from "./format_1.ts";
 import { FORMAT_2 } from "./format_2.ts";
 import { FORMAT_3 } from "./format_3.ts";

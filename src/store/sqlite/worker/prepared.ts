@@ -4,7 +4,7 @@
  */
 
 import type { DatabaseSync, StatementSync } from "node:sqlite";
-import { PAGE_LENGTH } from "../../../keyed/limits.ts";
+import { PAGE_LENGTH } from "../../limits.ts";
 import type { ThreadQuery } from "../requests.ts";
 import { PagedQuery, type Prepared, prepareRows, type SqliteRow } from "./pages.ts";
 

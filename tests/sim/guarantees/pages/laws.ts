@@ -3,7 +3,7 @@
  * @module
  */
 
-import { TAB_REPORT_MS } from "../../../../src/keyed/limits.ts";
+import { TAB_REPORT_MS } from "../../../../src/durable/limits.ts";
 import { UNREPORTED_TAB_MS } from "../../../../src/durable/presence/limits.ts";
 import type { History } from "../runner/history.ts";
 import { isStall, type Replicas } from "../world/replicas.ts";

@@ -2,7 +2,8 @@
 
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Simulation } from "../../../../src/testing/mod.ts";
-import { CommitGate, ShardLostError } from "../../../../src/durable/actor/gate.ts";
+import { CommitGate } from "../../../../src/durable/actor/gate.ts";
+import { ShardLostError } from "../../../../src/keyed/errors.ts";
 import { ask, DurableMethodActor, entity, MemoryStore, NotStoredError } from "../../../../src/durable/mod.ts";
 import { AskTimeoutError, Rejection } from "../../../../mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";

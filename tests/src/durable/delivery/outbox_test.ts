@@ -1,6 +1,5 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { DELIVERIES_MAX } from "../../../../src/keyed/limits.ts";
-import { RETRIES_LENGTH_MAX } from "../../../../src/durable/limits.ts";
+import { DELIVERIES_MAX, RETRIES_LENGTH_MAX } from "../../../../src/durable/limits.ts";
 import { entity, NotStoredError, type Store } from "../../../../src/durable/mod.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";

@@ -9,7 +9,8 @@ import {
 } from "../../../../src/durable/delivery/shard_deliveries.ts";
 import type { TellPacer } from "../../../../src/durable/shard/features.ts";
 import type { DueTimer } from "../../../../src/store/store.ts";
-import { entityIdOf, type TellRow } from "../../../../src/store/turn.ts";
+import type { TellRow } from "../../../../src/store/turn.ts";
+import { entityIdOf } from "../../../../src/keyed/entity_id.ts";
 import { ManualClock } from "../../../../src/testing/manual_clock.ts";
 import { test } from "../../../support/pure.ts";
 

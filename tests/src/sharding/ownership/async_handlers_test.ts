@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Message } from "../../../../mod.ts";
-import { DELIVERY_TIMEOUT_MS } from "../../../../src/keyed/limits.ts";
+import { DELIVERY_TIMEOUT_MS } from "../../../../src/durable/limits.ts";
 import {
   DurableActor,
   type DurableContext,
