@@ -1,5 +1,5 @@
 /**
- * The shell command of `guide/recipes/streams.md`, for Node.js on Linux and macOS.
+ * The shell command of `guide/recipes/streams.md`, for every runtime on Linux and macOS.
  *
  * The `signal` of `spawn` would kill only the shell, and not its commands. So the shell gets a process group.
  *

@@ -1,10 +1,10 @@
-// The recipes for a debounce and for a session, run from their page in virtual time.
+// The recipe for a debounce, and the example of MCP sessions, in virtual time.
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ActorFailedError, ActorSystem, ask } from "../../mod.ts";
 import { Entities, MemoryStore } from "../../src/durable/mod.ts";
 import { needs } from "../support/permissions.ts";
-import { blockOf, type RecipeContext, recipeTest, type Untyped } from "./recipes.ts";
+import { blockOf, exampleOf, type RecipeContext, recipeTest, type Untyped } from "./recipes.ts";
 
 needs("read");
 
@@ -181,7 +181,8 @@ recipeTest("an edit after a restore reaches the debounce's search index", async 
 });
 
 async function startServer(test: RecipeContext, store = new MemoryStore()): Promise<Process> {
-  return await start(test, { store, code: await blockOf(PAGE, "class Session"), names: "handle, Sessions" });
+  const code = (await exampleOf("mcp_sessions")).replace(/^export const entities.*/m, "");
+  return await start(test, { store, code, names: "handle, Sessions" });
 }
 
 function request(server: Process, method: string, id?: string, lastEventId?: string): Promise<Response> {

@@ -66,6 +66,8 @@ const NOT_ON_A_PAGE = [
   "node/echo.ts",
   "node/shell.ts",
   "sharding/claim.ts",
+  "service_tree.ts",
+  "mcp_sessions.ts",
 ];
 /** The files that a suite of `deno task test:slow` runs. */
 const IN_SLOW_SUITES = Object.values({

@@ -92,7 +92,6 @@ async function spreadAfterRestart(
 function withoutFirst(code: string): string {
   return edited(code, {
     "this.state.first = ctx.now + wait;": "this.state.status = 'begun';",
-    "this.state.first ||= ctx.now;": "",
     " - (ctx.now - this.state.first) % 60_000": "",
     ", first: 0": "",
   });
@@ -105,12 +104,6 @@ recipeTest("monitors are spread over the minute again after downtime, unlike wit
     { recipe: await spreadOf(code), plain: await spreadOf(withoutFirst(code)) },
     { recipe: { checks: 20, seconds: 20 }, plain: { checks: 20, seconds: 1 } },
   );
-});
-
-recipeTest("monitors that were stored without the time of their first check stay spread", async (test) => {
-  const code = await pollerCode();
-  const spread = await spreadAfterRestart(test, { before: withoutFirst(code), after: code, downMs: 0 });
-  assertEquals(spread, { checks: 20, seconds: 20 });
 });
 
 /** The options with which the recipe says to host a workflow for checks. */

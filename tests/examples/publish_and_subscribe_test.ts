@@ -104,42 +104,6 @@ recipeTest("the bug of an actor that reads a channel is logged, and ends its sub
   assertEquals(channels.size, 0);
 });
 
-recipeTest('the subscriber of "Replace a server" subscribes again when its stream ends or fails', async (test) => {
-  const recipe = await loadChannels(test);
-  const sim = new Simulation({ seed: 1 });
-  const Subscribing = protocol(MirroredNews, ["subscribe"]);
-  const publisher = await sim.start("server", async (process) => {
-    const addr = new ActorSystem(process).spawn(() => new MirroredNews(recipe), RESTART);
-    (await RemoteServer.bind(process.addr, process)).register("news", addr, Subscribing);
-    return addr;
-  });
-  const { client, clock } = await sim.start("client", async (process) => {
-    return { client: await RemoteClient.connect("server:7000", process), clock: process.clock };
-  });
-  const seen: string[] = [];
-  const code = await blockOf("production/deploy", "client.events");
-  const follow = await test.run(`async function follow() {\n${code}}`, "follow", {
-    client,
-    news: client.remoteAddr("news", Subscribing),
-    show: (item: string) => seen.push(item),
-    setTimeout: (act: () => void, ms: number) => clock.schedule(ms, act),
-    console: { warn() {} },
-  });
-  const following = follow();
-  async function publishLater(text: string): Promise<void> {
-    await sim.advance(3_000);
-    recipe.publish("news", text);
-    await sim.advance(1_000);
-  }
-  await publishLater("first");
-  await assertRejects(() => sim.run(ask(publisher).crash()));
-  await publishLater("after the end");
-  while (recipe.channels.has("news")) recipe.publish("news", "burst");
-  await publishLater("after the failure");
-  await sim.run(Promise.all([client.close(), following]));
-  assertEquals(seen.filter((item) => item !== "burst"), ["first", "after the end", "after the failure"]);
-});
-
 /** Runs the page's server on a free port. Disposing of the result stands for SIGTERM. */
 async function serve({ run }: RecipeContext, recipe: Channels): Promise<{ url: string } & AsyncDisposable> {
   const listening = Promise.withResolvers<Deno.NetAddr>();

@@ -32,6 +32,12 @@ export async function blockOf(page: string, text: string, end?: string): Promise
   return end === undefined ? code : code.split(end)[0]!;
 }
 
+/** Like `blockOf`, for a file of `examples/`. */
+export async function exampleOf(name: string, end?: string): Promise<string> {
+  const code = await Deno.readTextFile(new URL(`../../examples/${name}.ts`, import.meta.url));
+  return end === undefined ? code : code.split(end)[0]!;
+}
+
 /** Like `blockOf`, for a program that creates a system. It leaves that line out, so that the test's system is used. */
 export async function programOf(page: string, text: string, end?: string): Promise<string> {
   return edited(await blockOf(page, text, end), { "const system = new ActorSystem();": "" });

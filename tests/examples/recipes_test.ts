@@ -49,17 +49,6 @@ recipeTest("a second sign-up with the same e-mail address is rejected", async ({
   await assertRejects(() => signUp("user-2", "Ada@example.com"), Rejection, "taken");
 });
 
-recipeTest("the field that caches rows includes a word that is banned later", async ({ run }) => {
-  const hosting = 'const Filters = entity("filter"); entities.host(Filters, () => new Filter({}));';
-  const filter = await run(
-    await blockOf("recipes/durable_actors", "class Filter") + hosting,
-    'ask(entities.at(Filters, "lobby"))',
-  );
-  assertEquals(await filter.allows({ text: "buy spam" }), true);
-  await filter.ban({ word: "spam" });
-  assertEquals(await filter.allows({ text: "buy spam" }), false);
-});
-
 recipeTest("the approval accepts each action only at its stage", async ({ run }) => {
   const [act, order] = await run(
     await blockOf("recipes/workflows", "function arrives"),

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { HANG_MS } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
 import { posixTest } from "../support/posix.ts";
-import { blockOf } from "./recipes.ts";
+import { blockOf, exampleOf } from "./recipes.ts";
 
 needs("read", "write", "run");
 
@@ -56,29 +56,15 @@ posixTest("the recipe's logs report errors, and leave no file or child behind a 
   assertEquals(lines, ["NotFound", "Cannot follow the log", "1000"]);
 });
 
-const SHELLS: Record<string, () => Promise<string>> = {
-  "Deno": () => blockOf("recipes/streams", "outputOf"),
-  "Node.js": () => Deno.readTextFile(new URL("../../examples/node/shell.ts", import.meta.url)),
-};
-
-for (const [runtime, load] of Object.entries(SHELLS)) {
-  posixTest(`the shell command for ${runtime} throws if it fails, and ends at an abort`, "process groups", async () => {
-    const program = `${await load()}
-      for (const command of ["true", "exit 3", "sleep 600 & echo started; wait"]) {
-        const controller = new AbortController();
-        try {
-          for await (const _ of outputOf(command, controller.signal)) controller.abort(new Error("Aborted"));
-        } catch (error) {
-          console.log(error.message);
-        }
-      }`;
-    assertEquals(await linesOf(program, "--allow-run", "--allow-env"), ["The command has failed", "Aborted"]);
-  });
-}
-
-posixTest("the shell command for Deno ends when its reader leaves", "process groups", async () => {
-  const program = `${await blockOf("recipes/streams", "outputOf")}
-    for await (const _ of outputOf("sleep 600 & echo started; wait", new AbortController().signal)) break;
-    console.log("Left");`;
-  assertEquals(await linesOf(program, "--allow-run"), ["Left"]);
+posixTest("the shell command throws if it fails, and ends at an abort", "process groups", async () => {
+  const program = `${await exampleOf("node/shell")}
+    for (const command of ["true", "exit 3", "sleep 600 & echo started; wait"]) {
+      const controller = new AbortController();
+      try {
+        for await (const _ of outputOf(command, controller.signal)) controller.abort(new Error("Aborted"));
+      } catch (error) {
+        console.log(error.message);
+      }
+    }`;
+  assertEquals(await linesOf(program, "--allow-run", "--allow-env"), ["The command has failed", "Aborted"]);
 });

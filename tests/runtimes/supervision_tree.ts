@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { edited } from "../examples/edited.ts";
 import { until } from "../support/patience.ts";
-import { blocks, read } from "./pages.ts";
+import { read } from "./pages.ts";
 import type { Project } from "./project.ts";
 import { testStopping } from "./stopping.ts";
 
@@ -38,9 +38,7 @@ interface ServiceProcess extends AsyncDisposable {
 }
 
 async function program({ runtime }: Project): Promise<string> {
-  if (runtime.name !== "Deno") return await read("examples/node/supervision_tree.ts");
-  const page = await read("examples/guide/recipes/actors.md");
-  return blocks(page, "ts ignore").find((code) => code.includes("class Service"))!;
+  return await read(runtime.name === "Deno" ? "examples/service_tree.ts" : "examples/node/supervision_tree.ts");
 }
 
 async function start(project: Project, edits: Record<string, string> = {}): Promise<ServiceProcess> {
