@@ -5,7 +5,7 @@ import { assertEquals, assertGreater, assertLessOrEqual, assertRejects, assertSt
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { Simulation } from "../../src/testing/mod.ts";
 import { ActorSystem, ask, type ContextOf, MethodActor, SupervisorStrategy } from "../../mod.ts";
-import { protocol, RemoteClient, RemoteServer, type Transport } from "../../remote/mod.ts";
+import { protocol, type Transport } from "../../remote/mod.ts";
 import { Entities, entity } from "../../src/durable/mod.ts";
 import { until } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";

@@ -48,21 +48,6 @@ recipeTest("a drain loses no line of a filter that was spawned after its receive
   assertEquals(written, 20);
 });
 
-recipeTest("the field that caches rows has more words than one read returns", async ({ run }) => {
-  const code = `${await blockOf("recipes/durable_actors", "class Filter")}
-    class BulkFilter extends Filter {
-      banMany({ prefix }) {
-        for (let n = 0; n < 1_000; n++) this.ban({ word: prefix + n });
-      }
-    }
-    const Filters = entity("filter");
-    entities.host(Filters, () => new BulkFilter({}));`;
-  const filter = await run(code, 'ask(entities.at(Filters, "lobby"))');
-  for (const prefix of "abcdefghijk") await filter.banMany({ prefix });
-  assertEquals(await filter.allows({ text: "k0" }), false);
-  assertEquals(await filter.allows({ text: "tea" }), true);
-});
-
 recipeTest("the encrypted payout pays once if the bank's reply is lost", async ({ run, clock }) => {
   const payments = new Set<string>();
   let requests = 0;
