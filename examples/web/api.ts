@@ -8,6 +8,7 @@ import type { Entities } from "@cinema/cinema/durable";
 import { gateway } from "@cinema/cinema/web";
 import { z } from "zod";
 import { Answers } from "./answers.ts";
+import { nameFrom } from "./page/names.ts";
 import { Log, Rooms } from "./rooms.ts";
 
 export type Api = ReturnType<typeof openApi>;
@@ -18,11 +19,11 @@ export function openApi(entities: Entities, origins: readonly string[]) {
   return gateway(entities, {
     origins,
     // This demo trusts any name. A real program looks the token up, or checks its signature.
-    authenticate: (token) => token !== undefined && /^[\w ]{1,20}$/.test(token) ? { id: token } : undefined,
+    authenticate: (token) => token && token === nameFrom(token) ? { id: token } : undefined,
     kinds: ({ expose, accept }) => ({
       room: expose(Rooms, {
         allow: (_, key) => ["lobby", "films", "music"].includes(key),
-        send: { say: accept(z.object({ text }), ({ text }, user) => ({ text, user: user.id })) },
+        send: { say: accept(z.object({ id: z.uuid(), text }), ({ id, text }, user) => ({ id, text, user: user.id })) },
         live: { count: accept(), moderator: accept() },
         follow: { state: Log, events: ["said"] },
         presence: (user) => ({ name: user.id, isTyping: false }),

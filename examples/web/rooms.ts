@@ -5,16 +5,23 @@
  */
 
 import type { MessagesOf } from "@cinema/cinema";
-import { DurableMethodActor, type Entity, entity } from "@cinema/cinema/durable";
+import { Collection, DurableMethodActor, type Entity, entity } from "@cinema/cinema/durable";
 import type { PresenceNotice } from "@cinema/cinema/web";
 
 export const Rooms: Entity<MessagesOf<Room>> = entity<Room>("room");
+
+/** A line of the chat. The sender's page chooses the id. */
+interface Line {
+  id: string;
+  user: string;
+  text: string;
+}
 
 /** The state of a room. The lines themselves stay in its events, where pages read them. */
 export class Log {
   lines = 0;
   moderator: string | null = null;
-  said(_: { user: string; text: string }): void {
+  said(_: Line): void {
     this.lines++;
   }
   appointed({ user }: { user: string | null }): void {
@@ -23,8 +30,13 @@ export class Log {
 }
 
 export class Room extends DurableMethodActor<Log> {
-  say({ user, text }: { user: string; text: string }): void {
-    this.persist({ type: "said", user, text });
+  /** The client's own retries are handled once. A reloaded page has a new client, so its repeats need these ids. */
+  readonly #heard = new Collection<[user: string, id: string], boolean>(this, "heard");
+
+  async say({ id, user, text }: Line): Promise<void> {
+    if (await this.#heard.read([user, id])) return;
+    this.#heard.set([user, id], true);
+    this.persist({ type: "said", id, user, text });
   }
   present({ values, isComplete }: PresenceNotice<{ name: string }>): void {
     const { moderator } = this.state;

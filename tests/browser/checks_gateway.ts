@@ -5,9 +5,8 @@
 
 import { assertEquals, assertMatch } from "@std/assert";
 import { whyNoServer } from "../../.tools/postgres/binaries.ts";
-import { freePort } from "../../.tools/postgres/server.ts";
-import { Program } from "../support/program.ts";
 import type { Check } from "./check.ts";
+import { Demo } from "./gateway/demo.ts";
 import { followThroughLateToken } from "./gateway/late_token.ts";
 import { leaveAndReturn } from "./gateway/leavers.ts";
 import { moderateThroughFaults } from "./gateway/moderators.ts";
@@ -17,19 +16,11 @@ export const GATEWAY_CHECKS: readonly Check[] = [
   {
     name: "gateway: the demo chats, shows who is there, and streams an answer through a reload and a kill",
     async run({ page }) {
-      await using stack = new AsyncDisposableStack();
-      const folder = stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }));
-      const port = `${freePort()}`;
-      const start = async () => {
-        const flags = ["--quiet", "--config=examples/web/deno.json", "--allow-net", "--allow-read"];
-        const demo = new Program(...flags, `--allow-write=${folder}`, "examples/web/main.ts", port, `${folder}/web.db`);
-        await stack.use(demo).until("Open http://");
-        return demo;
-      };
-      const demo = await start();
+      await using demo = new Demo();
+      const first = await demo.launch();
       const [ada, bob] = [await page.context().newPage(), await page.context().newPage()];
-      await ada.goto(`http://127.0.0.1:${port}/?name=Ada`);
-      await bob.goto(`http://127.0.0.1:${port}/?name=Bob`);
+      await ada.goto(`${demo.url}?name=Ada`);
+      await bob.goto(`${demo.url}?name=Bob`);
       await bob.locator("#say input").fill("<i>Hello</i>");
       await ada.locator("#present", { hasText: "Bob (typing)" }).waitFor();
       await bob.locator("#say button").click();
@@ -42,11 +33,11 @@ export const GATEWAY_CHECKS: readonly Check[] = [
       await ada.locator("#answer", { hasText: "These words" }).waitFor();
       await ada.reload();
       await ada.locator("#answer", { hasText: /^You asked.*you see it/ }).waitFor();
-      demo.signal("SIGKILL");
-      await demo.ended();
+      first.signal("SIGKILL");
+      await first.ended();
       await ada.locator("#say input").fill("Anybody?");
       await ada.locator("#say button").click();
-      const next = await start();
+      const next = await demo.launch();
       await ada.locator('#answer[aria-busy="false"]').waitFor({ timeout: 30_000 });
       const text = (await ada.locator("#answer").textContent())!;
       assertMatch(text, /^You asked: "Why\?" .* That is all\. $/);

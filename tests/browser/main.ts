@@ -14,6 +14,7 @@ import { chromium } from "playwright-core";
 import type { Check } from "./check.ts";
 import { ADMIN_CHECKS } from "./checks_admin.ts";
 import { BULK_CHECKS } from "./checks_bulk.ts";
+import { CHAT_CHECKS } from "./checks_chat.ts";
 import { DURABLE_CHECKS } from "./checks_durable.ts";
 import { GATEWAY_CHECKS } from "./checks_gateway.ts";
 import { INCIDENT_CHECKS } from "./checks_incident.ts";
@@ -55,6 +56,7 @@ const CHROMIUM_CHECKS = [
   PROXY_CHECKS,
   LOAD_CHECKS,
   GATEWAY_CHECKS,
+  CHAT_CHECKS,
   QUICK_START_CHECKS,
   SERVICE_CHECKS,
 ].flat();

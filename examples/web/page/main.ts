@@ -1,23 +1,40 @@
 /**
- * The page. It has no code for reconnecting, resuming, retrying or removing duplicates.
+ * The page. The client reconnects, resumes streams and retries calls. The page adds what the client cannot do: it marks
+ * a message as pending, and sends it again after a reload.
  *
  * @module
  */
 
-import { connect, httpTransport } from "@cinema/cinema/client";
+import { CallError, connect, httpTransport } from "@cinema/cinema/client";
 import type { Api } from "../api.ts";
+import { nameFrom } from "./names.ts";
+import { Outbox, type Outgoing } from "./outbox.ts";
+import { followEnd } from "./scrolling.ts";
+
+/** A timeout would leave open whether a message has arrived. So the client retries for as long as an outage lasts. */
+const UNTIL_ANSWERED = { timeout: Infinity };
 
 const element = (id: string): HTMLElement => document.getElementById(id)!;
 const show = (id: string, text: string): string => element(id).textContent = text;
 const complain = (error: Error): string => show("problem", error.message);
 
 const query = new URLSearchParams(location.search);
-const me = sessionStorage["name"] = query.get("name") ?? sessionStorage["name"] ??
+const me = nameFrom(query.get("name") ?? sessionStorage["name"] ?? "") ||
   `Guest ${Math.floor(100 + Math.random() * 900)}`;
+sessionStorage["name"] = show("me", me);
 const transport = query.has("http") ? httpTransport : undefined; // without a WebSocket
 const client = connect<Api>("/api", me, { transport, onStatus: (status) => show("status", status) });
-const room = client.at("room", show("room", query.get("room") ?? "lobby"));
-show("me", me);
+const roomName = show("room", query.get("room") ?? "lobby");
+const room = client.at("room", roomName);
+const outbox = new Outbox(me);
+const showLastLine = followEnd(element("chat"));
+const showLastWord = followEnd(element("reply"));
+
+function lineOf(user: string, text: string): HTMLElement {
+  const line = document.createElement("li");
+  line.append(Object.assign(document.createElement("b"), { textContent: user }), " ", text);
+  return line;
+}
 
 async function showLines(): Promise<void> {
   const lines = element("lines");
@@ -29,9 +46,8 @@ async function showLines(): Promise<void> {
   for await (const item of items) {
     if (item.kind === "reset" || item.event.type === "~deleted") lines.replaceChildren();
     else if (item.event.type === "said") {
-      const name = Object.assign(document.createElement("b"), { textContent: item.event.user });
-      lines.appendChild(document.createElement("li")).append(name, " ", item.event.text);
-      lines.scrollTop = lines.scrollHeight;
+      lines.append(lineOf(item.event.user, item.event.text));
+      if (item.event.user === me) settle(item.event.id); // the line can arrive before the reply to its call
     }
   }
 }
@@ -44,52 +60,123 @@ async function showModerator(): Promise<void> {
   for await (const name of room.live({ type: "moderator" })) show("moderator", `Moderator: ${name ?? "nobody"}`);
 }
 
-async function showAnswer(key: string): Promise<void> {
-  const answer = element("answer");
-  const texts = new Map<string, string>(); // by step
-  answer.ariaBusy = "true";
-  for await (const item of client.at("answer", key).output()) {
-    if (key !== sessionStorage["answer"]) return; // another question was asked
-    if (item.type === "reset") texts.clear();
-    else if (item.type === "begun") texts.set(item.step, ""); // a new attempt replaces the text of its step
-    else if (item.type === "wrote") texts.set(item.step, texts.get(item.step) + item.chunks.join(""));
-    else answer.ariaBusy = "false";
-    answer.textContent = [...texts.values()].join("");
+/** Ends the pending state of a message. */
+function settle(id: string): void {
+  outbox.remove(id);
+  document.getElementById(`pending-${id}`)?.remove();
+}
+
+async function deliver({ id, room, text }: Outgoing): Promise<void> {
+  const line = Object.assign(lineOf(me, text), { id: `pending-${id}`, hidden: room !== roomName });
+  const mark = Object.assign(document.createElement("small"), { textContent: "sending…" });
+  line.append(" ", mark);
+  element("pending").append(line);
+  try {
+    await client.at("room", room).send({ type: "say", id, text }, UNTIL_ANSWERED);
+  } catch (error) {
+    if (!isRefusal(error)) {
+      // The room may have the message. In the input it would get a new id, and could appear twice.
+      mark.textContent = "not confirmed: reload to try again";
+      return;
+    }
+    giveBack("say", text, error);
   }
+  settle(id);
 }
 
-async function ask(question: string): Promise<void> {
-  const key = `${me}/${crypto.randomUUID()}`;
-  await client.at("answer", key).start(question);
-  sessionStorage["answer"] = key;
-  showAnswer(key).catch(complain);
+function say(text: string): void {
+  const message = { id: crypto.randomUUID(), room: roomName, text };
+  outbox.add(message);
+  deliver(message).catch(complain);
+  showLastLine();
 }
 
-function onSubmit(id: string, submit: (text: string) => Promise<void>): void {
+/** The latest question. It keeps its text until its workflow has started. */
+interface Question {
+  readonly key: string;
+  readonly text?: string;
+}
+
+const savedQuestion = (): Question | null => JSON.parse(sessionStorage.getItem(`question/${me}`) ?? "null");
+const saveQuestion = (question: Question | null): void =>
+  sessionStorage.setItem(`question/${me}`, JSON.stringify(question));
+
+async function showAnswer({ key, text }: Question): Promise<void> {
+  const answer = element("answer");
+  const workflow = client.at("answer", key);
+  const isLatest = (): boolean => key === savedQuestion()?.key;
+  answer.replaceChildren();
+  answer.ariaBusy = "true";
+  try {
+    if (text !== undefined) await workflow.start(text, UNTIL_ANSWERED); // a second start of a key does nothing
+    if (isLatest()) saveQuestion({ key });
+    const texts = new Map<string, string>(); // by step
+    for await (const item of workflow.output()) {
+      if (!isLatest()) return;
+      if (item.type === "reset") texts.clear();
+      else if (item.type === "begun") texts.set(item.step, ""); // a new attempt replaces the text of its step
+      else if (item.type === "wrote") texts.set(item.step, texts.get(item.step) + item.chunks.join(""));
+      answer.textContent = [...texts.values()].join("");
+    }
+  } catch (error) {
+    if (!isLatest()) return;
+    answer.ariaBusy = "false";
+    if (!isRefusal(error)) throw error;
+    saveQuestion(null);
+    giveBack("ask", text ?? "", error);
+  }
+  if (isLatest()) answer.ariaBusy = "false";
+}
+
+function ask(text: string): void {
+  const question = { key: `${me}/${crypto.randomUUID()}`, text };
+  saveQuestion(question);
+  showAnswer(question).catch(complain);
+  showLastWord();
+  element("reply").closest("section")!.scrollIntoView({ block: "nearest" });
+}
+
+/** Whether the server has said no, so that the call has certainly had no effect. */
+function isRefusal(error: unknown): error is CallError {
+  return error instanceof CallError && (error.outcome === "refused" || error.outcome === "rejected");
+}
+
+/** Returns a refused text to its form, so that the user can correct it. */
+function giveBack(form: string, text: string, error: Error): void {
+  const input = element(form).querySelector("input")!;
+  input.value = `${input.value} ${text}`.trim();
+  complain(error);
+}
+
+function onSubmit(id: string, submit: (text: string) => void): void {
   const form = element(id) as HTMLFormElement;
   form.onsubmit = (event) => {
     event.preventDefault();
-    const input = form.querySelector("input")!;
-    const text = input.value;
     show("problem", "");
-    submit(text).catch((error) => {
-      input.value = `${input.value} ${text}`.trim(); // so that the user can try again
-      complain(error);
-    });
+    submit(form.querySelector("input")!.value);
     form.reset();
   };
 }
 
-let isTyping = false;
-function setTyping(now: boolean): void {
-  if (now !== isTyping) room.setPresence(isTyping = now).catch(complain);
+/** `setPresence` times out in a long outage. That is no problem to show: the client sends the value on its return. */
+function ignoreOutage(error: Error): void {
+  if (isRefusal(error)) complain(error);
 }
 
-onSubmit("say", (text) => room.send({ type: "say", text }));
+let isTyping = false;
+function setTyping(now: boolean): void {
+  if (now === isTyping) return;
+  isTyping = now;
+  room.setPresence(now).catch(ignoreOutage);
+}
+
+onSubmit("say", say);
 onSubmit("ask", ask);
 element("say").oninput = ({ target }) => setTyping((target as HTMLInputElement).value !== "");
 element("say").onreset = () => setTyping(false);
 showLines().catch(complain);
 showCount().catch(complain);
 showModerator().catch(complain);
-if (sessionStorage["answer"] !== undefined) showAnswer(sessionStorage["answer"]).catch(complain);
+for (const message of outbox.list()) deliver(message).catch(complain);
+const question = savedQuestion();
+if (question !== null) showAnswer(question).catch(complain);
