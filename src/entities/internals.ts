@@ -9,7 +9,7 @@ import type { LogRecord } from "../base/log_record.ts";
 import { runtimeOf } from "../actor/system.ts";
 import type { DurableEvent } from "../keyed/events.ts";
 import type { OperationRoutes } from "../keyed/routes.ts";
-import type { Relay } from "../sharding/routing/relay.ts";
+import type { Relay } from "../durable/relay.ts";
 import { type Backend, backendOf } from "../store/store.ts";
 import type { CoreRoutes } from "./routes.ts";
 

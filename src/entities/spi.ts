@@ -30,7 +30,7 @@ export { POSTPONED, StoreError } from "../keyed/errors.ts";
 export { durableStoresOf, type GatewayLoad } from "./inspection/inspection.ts";
 export { excerptOf } from "../durable/repair/excerpt.ts";
 export { workflow } from "../workflow/api/declare.ts";
-export type { Relay } from "../sharding/routing/relay.ts";
+export type { Relay } from "../durable/relay.ts";
 export { type EntryWithDetails, WITH_PENDING_DETAILS } from "../workflow/index/pending_details.ts";
 export { ONLY_IF, type RepairCondition } from "../workflow/index/condition.ts";
 export { errorIdOf, findListedError, hasFailedSince, sharedCauseOf } from "../workflow/index/error_search.ts";

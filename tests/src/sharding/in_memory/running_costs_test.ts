@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { systemClock } from "../../../../src/base/clock.ts";
 import { ExclusiveActors } from "../../../../src/keyed/actors/exclusive_actors.ts";
-import { OwnerReads } from "../../../../src/sharding/in_memory/owner_reads.ts";
+import { OwnerReads } from "../../../../src/durable/ownership/owner_reads.ts";
 import { test } from "../../../support/pure.ts";
 import { Lists, testBoth, testWithoutStore, testWithStore } from "../exclusive/fleet.ts";
 import { interceptQuestions, LONG_KEYS, startHosts } from "./running_fleet.ts";

@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { AskTimeoutError, MailboxClosedError } from "../../../../mod.ts";
 import { type KeysOptions, workflow } from "../../../../src/durable/mod.ts";
-import { OwnerReads } from "../../../../src/sharding/in_memory/owner_reads.ts";
+import { OwnerReads } from "../../../../src/durable/ownership/owner_reads.ts";
 import {
   type Fleet,
   HANDOVER,

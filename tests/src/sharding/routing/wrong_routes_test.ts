@@ -1,7 +1,7 @@
 // How one node treats routes that contradict the placement. The other nodes are scripted. In virtual time.
 
 import { assertEquals } from "@std/assert";
-import { LEASE_REDIRECTS } from "../../../../src/sharding/leases/lease_ownership.ts";
+import { LEASE_REDIRECTS } from "../../../../src/durable/ownership/lease_ownership.ts";
 import { GOSSIP_REDIRECTS } from "../../../../src/sharding/ownership/gossip_ownership.ts";
 import { assignByVersion } from "../../../../src/sharding/placement/placement.ts";
 import type { PeerResponse } from "../../../../src/sharding/protocol/peer_response.ts";

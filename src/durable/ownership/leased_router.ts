@@ -1,0 +1,187 @@
+/**
+ * Runs durable actors, workflows and actors by key on the nodes that share a store.
+ * @module
+ */
+
+import { ignore } from "../../base/waiting/ignore.ts";
+import { runtimeOf } from "../../actor/system.ts";
+import type { EntityRouter, StuckInInbox } from "../../durable/shard/entity_router.ts";
+import { type Hosting, isHostedWorkflow } from "../../durable/shard/features.ts";
+import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
+import type { Projection, ProjectionSpec } from "../../durable/projection/projection.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
+import { InboxReader } from "../../durable/inbox/reader.ts";
+import type { Inbox } from "../../store/inbox.ts";
+import type { SharedStore } from "../../store/shared_store.ts";
+import type { KeyRange } from "../../keyed/key_range.ts";
+import type { Balancer } from "../../sharding/ownership/balancer.ts";
+import { versionOf } from "../ownership/claims.ts";
+import { runningShard } from "../ownership/local_shards.ts";
+import { createShardLoans } from "../ownership/shard_lending.ts";
+import { ShardedProjection } from "../projection/sharded_projection.ts";
+import type { EntityNode } from "../../sharding/protocol/peers.ts";
+import { createStandaloneNode } from "../leases/single_node.ts";
+import type { Relay } from "../relay.ts";
+import { type RoutedSharding, type ShardedContext, ShardedRouter } from "../../sharding/sharded_router.ts";
+import { Heartbeat } from "../../durable/leases/heartbeat.ts";
+import { LeaseOwnership } from "./lease_ownership.ts";
+import { OutageGrace } from "../../durable/leases/outage_grace.ts";
+import type { LeasedSharding } from "../../durable/leases/stored.ts";
+
+/** The services that `Entities` provides to a {@linkcode LeasedRouter}. */
+export interface LeasedContext extends ShardedContext {
+  readonly relay: Relay;
+}
+
+/** Sharding whose ownership is by leases, and whose kinds can be stored. */
+export class LeasedRouter extends ShardedRouter<LeaseOwnership> implements EntityRouter {
+  override readonly isStored = true;
+  readonly #sharding: LeasedSharding = this.ownership.sharding;
+  #inboxReader: InboxReader | undefined;
+
+  /** Joins the other nodes that use the store. Without a node, this process acts as a cluster of one. */
+  static async join(
+    context: LeasedContext,
+    store: SharedStore,
+    { node, takeOver }: { readonly node?: EntityNode | undefined; readonly takeOver: boolean },
+  ): Promise<LeasedRouter> {
+    node ??= await createStandaloneNode(store, takeOver);
+    if (store.defect !== undefined) throw store.defect;
+    const create = (sharding: RoutedSharding, balancer: Balancer) =>
+      leaseOwnershipOf(context, store, sharding, balancer);
+    const router = new LeasedRouter(context, node, { isStored: true, shards: store.shards, create });
+    const { peers, heartbeat } = router.#sharding;
+    try {
+      await heartbeat.begin();
+    } catch (error) {
+      peers.close();
+      throw error;
+    }
+    router.ownership.begin();
+    if (!peers.isAlone) context.eventLoop.watchReplica();
+    if (store.inbox !== undefined) router.#startInboxReader(store.inbox);
+    router.showOwners();
+    return router;
+  }
+
+  override get name(): string {
+    return this.store.name;
+  }
+
+  override get store(): SharedStore {
+    return this.#sharding.store;
+  }
+
+  override get shards(): readonly Shard[] {
+    return this.ownership.runningShards;
+  }
+
+  get shardCount(): number {
+    const stored = this.#sharding.hosted.values().filter((hosting) => !(hosting instanceof InMemoryKind));
+    return stored.reduce((sum, { name }) => sum + this.#sharding.kind(name).own.open.length, 0);
+  }
+
+  get isCutOff(): boolean {
+    const { peers, kinds, heartbeat } = this.#sharding;
+    if (!heartbeat.isLeaseExpired || peers.isAlone || heartbeat.liveNodes.size < 2) return false;
+    return kinds.keys().every((kind) => peers.hosts(kind).keys().every((node) => node === peers.self));
+  }
+
+  get stuckInInbox(): readonly StuckInInbox[] {
+    return this.#inboxReader?.stuck ?? [];
+  }
+
+  get stuckShards(): number {
+    return this.ownership.moves.postponed.stuck;
+  }
+
+  override now(): number {
+    return this.#sharding.heartbeat.now();
+  }
+
+  override host(hosting: Hosting): void {
+    const { sharding, loans, moves, claims } = this.ownership;
+    if (isHostedWorkflow(hosting)) {
+      sharding.heartbeat.duplicates.guard(hosting.process.quarantine);
+      loans.set(hosting.name, createShardLoans(hosting, sharding, moves.postponed));
+    }
+    this.offer(hosting, versionOf(hosting));
+    claims.expectTells(hosting.name, sharding.kind(hosting.name));
+  }
+
+  override project(spec: ProjectionSpec): Projection {
+    const { sharding: { context: { clock, emit }, store, peers, kind }, projections } = this.ownership;
+    const closed = () => {
+      projections.delete(projection);
+      spec.closed();
+    };
+    const projection = new ShardedProjection({ ...spec, closed }, { store, clock, emit, peers });
+    projections.add(projection);
+    const { own } = kind(spec.kind);
+    for (const index of own.open) {
+      const shard = own.get(index);
+      const running = runningShard(shard);
+      if (running !== undefined) projection.add(index, running);
+      // Wake a dormant shard. It adds the projections of its kind itself when it opens.
+      else shard?.wake?.();
+    }
+    return projection;
+  }
+
+  override async sendersTo(entityId: string): Promise<readonly string[]> {
+    return await this.store.sendersTo(entityId);
+  }
+
+  override async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
+    if (!this.#sharding.isLeaving()) await this.#sharding.heartbeat.checkLease();
+    return await this.store.keys(kind, range);
+  }
+
+  /** Actor shards stay, because the running steps may call their actors. */
+  retire(): void {
+    const { kinds, hosted, balancer, isLeaving } = this.#sharding;
+    if (isLeaving()) return;
+    for (const [name, hosting] of hosted) {
+      if (!isHostedWorkflow(hosting) || !balancer.hasSuccessor(name)) continue;
+      balancer.withdraw(name);
+      for (const index of kinds.get(name)!.own.open) {
+        this.ownership.moves.move(name, index).catch(ignore("A later round retries"));
+      }
+    }
+  }
+
+  override close(): Promise<void> {
+    this.#inboxReader?.close();
+    return super.close();
+  }
+
+  #startInboxReader(inbox: Inbox): void {
+    const { context, peers, hosted, kind } = this.#sharding;
+    this.#inboxReader = new InboxReader({
+      context,
+      inbox,
+      routes: this,
+      hosted,
+      now: () => this.now(),
+      isFirst: (name) => kind(name).assignedNodes[0] === peers.self,
+      isHostedElsewhere: (name) => peers.hosts(name).size > 0,
+    });
+  }
+}
+
+function leaseOwnershipOf(
+  context: LeasedContext,
+  store: SharedStore,
+  sharding: RoutedSharding,
+  balancer: Balancer,
+): LeaseOwnership {
+  const { system, clock, emit, relay } = context;
+  const { peers, kinds } = sharding;
+  const heartbeat = relay.heartbeat = new Heartbeat(store, peers, clock, emit);
+  heartbeat.onBeat = () => runtimeOf(system).reports.outages?.logIfDue(store.name);
+  const isHost = (node: string) => kinds.keys().some((kind) => peers.hosts(kind).has(node));
+  const grace = new OutageGrace({ heartbeat, peers, clock, isHost });
+  // The cast is safe, because only `host` and `hostInMemory` offer kinds.
+  const hosted = sharding.hosted as LeasedSharding["hosted"];
+  return new LeaseOwnership({ ...sharding, context, hosted, balancer, store, heartbeat, grace });
+}
