@@ -43,14 +43,23 @@ export function runControl(cell: Cell): Progress | undefined {
   for (;;) {
     loop.isInterrupted = false;
     if (loop.stop?.drain && cell.handlerWait.isOver) loop.stop.drain = false;
-    // Between two incarnations no instance exists that could drain the mailbox.
-    const request = loop.control?.next(loop.incarnation === undefined ? 0 : cell.queued);
+    const request = loop.control?.next(turnsToDrain(cell));
     if (request === undefined && loop.incarnation!.hasStarted) return undefined;
     const progress = request === undefined ? start(cell, loop.incarnation!) : runRequest(cell, request);
     if (progress === undefined) continue;
     loop.isInterrupted = true;
     return progress;
   }
+}
+
+/** How many turns a drain still has to run. */
+function turnsToDrain(cell: Cell): number {
+  const { incarnation, actorClass } = cell.loop;
+  // Between two incarnations no instance exists that could drain the mailbox.
+  if (incarnation === undefined) return 0;
+  // An actor by key that was created must start, so that `stopped` releases what the key's next actor will acquire.
+  const mustStart = !incarnation.hasBegun && PASS_MAILBOX in cell.options && !Object.is(actorClass, Placeholder);
+  return cell.queued + (mustStart ? 1 : 0);
 }
 
 function runRequest(cell: Cell, request: ControlRequest): Progress | undefined {

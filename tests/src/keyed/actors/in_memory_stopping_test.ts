@@ -171,3 +171,24 @@ Deno.test("a drain that has waited for an idle actor limits the drain of a child
   await Promise.all([system.shutdown({ drain: true }), system.clock.advance(30_000)]);
   assertEquals(saves, 2);
 });
+
+Deno.test("a singleton that is closed directly after its creation runs both of its hooks", async () => {
+  const steps: string[] = [];
+  class Job extends MethodActor {
+    override started(): void {
+      steps.push("started");
+    }
+    run(): void {}
+    override stopped(): void {
+      steps.push("stopped");
+    }
+  }
+  await using system = new VirtualSystem();
+  const entities = await Entities.open(system, {});
+  entities.hostInMemory(entity<Job>("job"), () => {
+    steps.push("created");
+    return new Job();
+  }, { always: ["only"] });
+  await entities.close();
+  assertEquals(steps, ["created", "started", "stopped"]);
+});
