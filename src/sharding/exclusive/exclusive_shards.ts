@@ -20,14 +20,14 @@ import { InMemoryShard, type ShardLease } from "../in_memory/in_memory_shard.ts"
 import type { ExclusiveOptions } from "./exclusive_options.ts";
 import type { LocalShard, OwnedElsewhere } from "../placement/own_shards.ts";
 import type { PeerResponse } from "../protocol/peer_response.ts";
-import type { OwnedShards, PeriodRef, PeriodRequest } from "../protocol/period_requests.ts";
+import type { ClaimRef, OwnedShards, PeriodRef, PeriodRequest } from "../protocol/period_requests.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import { OwnershipPeriod } from "./ownership_period.ts";
-import { PeriodPeers, SILENT_MEMBER_MS } from "./period_peers.ts";
+import { type OwnershipPoll, PeriodPeers, SILENT_MEMBER_MS } from "./period_peers.ts";
 import type { Suspensions } from "../ownership/ownership.ts";
 
-/** How many unused claims a node remembers per shard. A few suffice, since each such claim has lasted for seconds. */
-const UNUSED_CLAIMS_MAX = 8;
+/** How many unused claims a node remembers per shard. A shard rarely has more than a few in a row. */
+const UNUSED_CLAIMS_MAX = 32;
 
 /** Opens this node's shards of one in-memory kind, and responds to other nodes' requests about them. */
 export class ExclusiveShards {
@@ -43,7 +43,7 @@ export class ExclusiveShards {
   /** With a store, the epoch of each shard that is being opened. */
   readonly #openingEpochs: Map<number, number> = new Map();
   /**
-   * For each shard, the epochs of the latest claims that this node released without opening the shard. Other nodes get
+   * For each shard, the epochs of the latest claims that a host released without opening the shard. Other nodes get
    * them as `OwnedShards.unused`.
    */
   readonly #unusedClaims: Map<number, number[]> = new Map();
@@ -72,9 +72,9 @@ export class ExclusiveShards {
       this.#waitReasons.delete(index);
       this.#openingEpochs.delete(index);
     }
-    if (lease.epoch !== undefined) {
-      this.#unusedClaims.set(index, [...this.#unusedClaims.get(index) ?? [], lease.epoch].slice(-UNUSED_CLAIMS_MAX));
-    }
+    // An unexplained epoch makes the states of earlier periods outdated, and this node may be gone before the next
+    // owner asks. So the other hosts have to know first.
+    if (lease.epoch !== undefined) await this.#members.announce({ about: "unused", index, epoch: lease.epoch });
     await lease.release();
     return { owner: this.#placedKind.assignedNodes[index] };
   }
@@ -151,12 +151,10 @@ export class ExclusiveShards {
   async #pollUntilFree(index: number): Promise<OwnedShards[] | undefined> {
     const { context: { clock }, peers: { self } } = this.#options;
     const since = clock.now();
-    while (!this.#isMisplaced(index) && !this.#members.isClosed) {
+    while (this.#mayKeepTrying(index, since)) {
       const { assignedNodes } = this.#placedKind;
-      // With a store, this node may have claimed a shard that is assigned to another node. If it cannot open the shard
-      // within `STUCK_MS`, it gives up, so that the assigned node can claim the shard.
-      if (assignedNodes[index] !== self && clock.now() - since >= STUCK_MS) break;
-      const poll = await this.#members.pollOwnership();
+      const poll = await this.#pollWhileTrying(index, since);
+      if (poll === undefined) break;
       if (poll.kind === "incomplete") this.#waitReasons.set(index, `an answer of the node ${poll.missing}`);
       else {
         const { hosts } = poll;
@@ -169,6 +167,34 @@ export class ExclusiveShards {
       await this.#members.pause(since);
     }
     return undefined;
+  }
+
+  /** Polls the members once. A silent member must not hold a claim that this node should release. */
+  async #pollWhileTrying(index: number, since: number): Promise<OwnershipPoll | undefined> {
+    const { clock } = this.#options.context;
+    const pending = this.#members.pollOwnership();
+    if (!this.#openingEpochs.has(index)) return await pending;
+    let hasEnded = false;
+    const ended = pending.finally(() => hasEnded = true);
+    while (!hasEnded && this.#mayKeepTrying(index, since)) await waitAtMost(clock, SILENT_MEMBER_MS, ended);
+    return hasEnded ? await pending : undefined;
+  }
+
+  /**
+   * Whether this node continues to open a shard. With a store, it may have claimed a shard that is assigned to another
+   * node. It then gives up after a while, so that the assigned node can claim the shard. A closing node gives up
+   * sooner, because it can no longer announce the unused claim once its close has timed out.
+   */
+  #mayKeepTrying(index: number, since: number): boolean {
+    const { context: { clock }, peers: { self } } = this.#options;
+    if (this.#isMisplaced(index) || this.#members.isClosed) return false;
+    if (this.#placedKind.assignedNodes[index] === self) return true;
+    return clock.now() - since < (this.#isOffered ? STUCK_MS : SILENT_MEMBER_MS);
+  }
+
+  get #isOffered(): boolean {
+    const { peers } = this.#options;
+    return peers.hosts(this.#hostedKind.name).has(peers.self);
   }
 
   async #open(index: number, lease: ShardLease, ownedShards: readonly OwnedShards[]): Promise<LocalShard> {
@@ -197,6 +223,8 @@ export class ExclusiveShards {
     switch (request.about) {
       case "holdings":
         return this.#ownedShards();
+      case "unused":
+        return this.#recordUnused(request);
       case "keys":
         return this.#periods.get(request.id)?.closed?.keys(request);
       case "ends":
@@ -207,6 +235,11 @@ export class ExclusiveShards {
         // A later release may send requests that this one does not know.
         return undefined;
     }
+  }
+
+  #recordUnused({ index, epoch }: ClaimRef): void {
+    const epochs = new Set(this.#unusedClaims.get(index)).add(epoch);
+    this.#unusedClaims.set(index, [...epochs].slice(-UNUSED_CLAIMS_MAX));
   }
 
   #ownedShards(): OwnedShards {
@@ -220,8 +253,8 @@ export class ExclusiveShards {
     const unused = [...this.#unusedClaims].flatMap(([index, epochs]) => epochs.map((epoch) => ({ index, epoch })));
     const opening = [...this.#openingEpochs].filter(([index]) => !heldIndexes.has(index))
       .map(([index, epoch]) => ({ index, epoch }));
-    const isOffered = peers.hosts(this.#hostedKind.name).has(peers.self);
-    return { claimed: [...heldIndexes], closed, opening, unused, isOffered, knownHosts: this.#members.knownHosts };
+    const { knownHosts } = this.#members;
+    return { claimed: [...heldIndexes], closed, opening, unused, isOffered: this.#isOffered, knownHosts };
   }
 
   #wantsStates({ id, index }: PeriodRef, hasSuccessor: boolean): boolean {

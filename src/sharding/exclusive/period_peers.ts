@@ -117,6 +117,13 @@ export class PeriodPeers {
     return undefined;
   }
 
+  /** Sends a request to all hosts, including this node. Waits at most `SILENT_MEMBER_MS` for their replies. */
+  async announce(request: PeriodRequest): Promise<void> {
+    const hosts = [this.#options.peers.self, ...this.liveMembers.filter((node) => this.#pastHosts.has(node))];
+    const replies = Promise.all(hosts.map((node) => this.askUntilReplied(node, request)));
+    await waitAtMost(this.#clock, SILENT_MEMBER_MS, replies);
+  }
+
   /**
    * Resolves when another host counts this node as alive, or after `STUCK_MS`. If this node was declared down, it has
    * heard of that by then.

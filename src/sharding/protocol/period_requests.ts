@@ -32,6 +32,12 @@ export interface PeriodRef {
   readonly index: number;
 }
 
+/** Identifies a claim of a shard in the store. */
+export interface ClaimRef {
+  readonly index: number;
+  readonly epoch: number;
+}
+
 /** A later ownership period that asks for the states of a closed period. */
 export interface Successor extends PeriodRef {
   /**
@@ -52,6 +58,8 @@ export interface PageRequest {
 export type PeriodRequest =
   /** Which shards does the receiver hold, and which of its periods still drain? */
   | { readonly about: "holdings" }
+  /** The sender is about to release a claim under which it has not opened the shard. */
+  | { readonly about: "unused" } & ClaimRef
   /** Which keys had an actor or a state when a period closed? */
   | { readonly about: "keys" } & PageRequest
   /** Which of those keys have no actor any more? The response waits briefly for the first such key. */
@@ -65,6 +73,7 @@ export type PeriodRequest =
 /** The response to each request. */
 export interface PeriodResponses {
   readonly holdings: OwnedShards;
+  readonly unused: undefined;
   readonly keys: { readonly entityIds: readonly string[]; readonly total: number; readonly isHeir: boolean };
   readonly ends: readonly EndedKey[];
   readonly states: boolean;
@@ -79,9 +88,9 @@ export interface OwnedShards {
   readonly claimed: readonly number[];
   readonly closed: readonly PeriodRef[];
   /** The claims in a store under which the node has not opened the shard yet, because it waits for other nodes. */
-  readonly opening: readonly { readonly index: number; readonly epoch: number }[];
-  /** The node's latest claims in the store that it has released without opening their shards. */
-  readonly unused: readonly { readonly index: number; readonly epoch: number }[];
+  readonly opening: readonly ClaimRef[];
+  /** The latest claims in the store that any host has released without opening their shards. */
+  readonly unused: readonly ClaimRef[];
   /** The members that have hosted the kind, or undefined if the node is too new to know them all. */
   readonly knownHosts: readonly string[] | undefined;
   /** Whether the node still offers the kind. A host that is closing still responds, but offers nothing. */

@@ -337,6 +337,20 @@ testBoth("close() keeps its timeout if the next host cannot open its shards", as
   assertStringIncludes(fleet.logged("state-lost"), "entities.close() has timed out");
 });
 
+testWithStore("states survive a host that claims their shard, cannot open it, and closes", async (fleet) => {
+  const old = await startOld(fleet);
+  const stuck = await fleet.start("stuck", HANDOVER);
+  const next = await fleet.start("new", HANDOVER);
+  await fleet.sim.advance(1_000);
+  fleet.sim.partition(["stuck"], ["new"]);
+  const closed = old.entities.close({ timeout: 60_000 });
+  await fleet.sim.advance(1_000);
+  assertEquals(fleet.running, [], 'the host "stuck" has the claim, and waits for "new"');
+  await fleet.sim.run(stuck.entities.close({ timeout: 3_000 }).then(() => stuck.node.leave()));
+  await fleet.sim.run(closed);
+  await assertAllKept(fleet, next);
+}, 1);
+
 testWithStore("a paused member that hosts nothing costs a deployment no state", async (fleet) => {
   const keys = Array.from({ length: 40 }, (_, n) => `${n}`);
   const old = await startOld(fleet, {}, keys);

@@ -191,7 +191,7 @@ testWithStore("a host whose lease has lapsed during its survey takes no states",
   fleet.sim.pause("host", 11_000);
   holdings.resolve({ living: [], answer: { ...NOTHING, closed: [{ node: "peer", id: "earlier", index: 0 }] } });
   await fleet.sim.advance(12_000);
-  assertEquals(new Set(received.map(({ question }) => question.about)), new Set(["holdings"]));
+  assertEquals(new Set(received.map(({ question }) => question.about)), new Set(["holdings", "unused"]));
 }, 1);
 
 /** Replies for a closed term with the key "a". */
