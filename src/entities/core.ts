@@ -40,9 +40,7 @@ import { WorkCounts } from "../durable/shard/work_counts.ts";
 import { forwardersOf } from "../durable/inbox/forwarder.ts";
 import { IndexQuery, type ListedActor } from "../durable/index/query.ts";
 import type { IndexRange } from "../durable/index/range.ts";
-import { configureQueue, type GroupOptions } from "../workflow/queue/client.ts";
-import type { QueueOverrides, QueueStatus } from "../workflow/queue/options.ts";
-import type { Patch } from "../workflow/queue/overrides.ts";
+import { configureQueue } from "../workflow/queue/client.ts";
 import { QUEUES } from "../workflow/queue/queue_actor.ts";
 import { troublesOf } from "../durable/repair/deliveries.ts";
 import type { Trouble } from "../durable/repair/inspector.ts";
@@ -67,7 +65,6 @@ import { workflowsIn } from "../workflow/run/workflows_in.ts";
 import { WorkflowProcess } from "../workflow/steps/process.ts";
 import { closeInStages, type ShutdownOptions } from "./keyed/closing.ts";
 import { EntitiesView, type Hosted } from "./inspection/entities_view.ts";
-import { type PauseOptions, QueueControls } from "../workflow/queue/queue_controls.ts";
 import { featuresOf } from "./features.ts";
 import { durableStoresOf } from "./inspection/inspection.ts";
 import { CACHE_LENGTH } from "./limits.ts";
@@ -155,7 +152,6 @@ export class EntitiesCore {
   readonly pacing: Set<CallQueues> = new Set();
   readonly relay: Relay = new Relay();
   readonly view: EntitiesView = new EntitiesView(this);
-  readonly queueControls: QueueControls = new QueueControls(this);
   readonly eventLoop: EventLoop;
   readonly reporter: EventReporter;
   readonly feeds: FeedSubscriptions;
@@ -355,18 +351,6 @@ export class EntitiesCore {
       after: after === undefined ? after : entityIdOf(kind.name, after),
     };
     for await (const key of this.keys(SCHEDULES, { ...options, ...range })) yield keyOf(key);
-  }
-
-  async queue(kind: Kind, options?: GroupOptions): Promise<QueueStatus> {
-    return (await this.queueControls.read(kind, options)).status;
-  }
-
-  changeQueue(action: "pause" | "resume", kind: Kind, options?: PauseOptions): Promise<boolean> {
-    return this.queueControls[action](kind, options);
-  }
-
-  limitQueue(kind: Kind, limits: Patch<QueueOverrides>, options?: GroupOptions): Promise<boolean> {
-    return this.queueControls.limit(kind, limits, options);
   }
 
   listOf(kind: Kind): WorkflowList {

@@ -27,6 +27,7 @@ import type { RunningKey } from "../keyed/router.ts";
 import type { Projection, ProjectionContext, ProjectionSpec, ToldOf } from "../durable/projection/projection.ts";
 import { isIndexRange, type ListedActor } from "../durable/index/query.ts";
 import type { IndexRange } from "../durable/index/range.ts";
+import { QueueControls } from "../workflow/queue/queue_controls.ts";
 import type { OpenOptions } from "./opening/parts.ts";
 import type { ReplicaNode } from "./opening/replica_node.ts";
 import type { QueueOverrides, QueueStatus } from "../workflow/queue/options.ts";
@@ -790,7 +791,7 @@ export class Entities implements AsyncDisposable {
    * ```
    */
   async queue(kind: Kind, options?: SendOptions & { readonly group?: string | number }): Promise<QueueStatus> {
-    return await this.#routes.call(kind?.name, options, ({ core }) => core.queue(kind, options));
+    return (await this.#onQueue(kind, options, (queues) => queues.read(kind, options))).status;
   }
 
   /**
@@ -829,7 +830,7 @@ export class Entities implements AsyncDisposable {
     options?: SendOptions & { readonly until?: Date | number; readonly group?: string | number },
   ): Promise<boolean> {
     refuseUnknown(KNOWN_OPTIONS.afterQueueOptions, arguments[2]);
-    return await this.#routes.call(kind?.name, options, ({ core }) => core.changeQueue("pause", kind, options));
+    return await this.#onQueue(kind, options, (queues) => queues.pause(kind, options));
   }
 
   /**
@@ -853,7 +854,7 @@ export class Entities implements AsyncDisposable {
    */
   async resumeQueue(kind: Kind, options?: SendOptions & { readonly group?: string | number }): Promise<boolean> {
     refuseUnknown(KNOWN_OPTIONS.afterQueueOptions, arguments[2]);
-    return await this.#routes.call(kind?.name, options, ({ core }) => core.changeQueue("resume", kind, options));
+    return await this.#onQueue(kind, options, (queues) => queues.resume(kind, options));
   }
 
   /**
@@ -887,7 +888,7 @@ export class Entities implements AsyncDisposable {
     limits: { readonly [K in keyof QueueOverrides]?: QueueOverrides[K] | null | undefined },
     options?: SendOptions & { readonly group?: string | number },
   ): Promise<boolean> {
-    return await this.#routes.call(kind?.name, options, ({ core }) => core.limitQueue(kind, limits, options));
+    return await this.#onQueue(kind, options, (queues) => queues.limit(kind, limits, options));
   }
 
   /**
@@ -1190,6 +1191,10 @@ export class Entities implements AsyncDisposable {
   /** Calls {@linkcode Entities.close}. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  #onQueue<R>(kind: Kind, options: SendOptions | undefined, call: (queues: QueueControls) => Promise<R>): Promise<R> {
+    return this.#routes.call(kind?.name, options, ({ core }) => call(new QueueControls(core, this.#routes.request)));
   }
 
   /** Whether calls to this kind can be validated now. During a hot reload, the kind may not be hosted again yet. */

@@ -13,7 +13,7 @@ import { textHash } from "../keyed/text_hash.ts";
 import { Delivery } from "../keyed/delivery.ts";
 import { OPERATION_TIMEOUT_MS } from "../keyed/limits.ts";
 import { needsReceipt, type ReadReceipt, type Receipt, type StoreReceipt } from "../durable/repair/receipts.ts";
-import { type Mailboxes, type Operation, type OperationRoutes, ROUTES_OVERRIDE } from "../keyed/routes.ts";
+import type { Mailboxes, Operation, OperationRoutes } from "../keyed/routes.ts";
 import { REQUEST_ID_PREFIX, REQUEST_KEPT_MS } from "../store/receipt_ids.ts";
 import { SCHEDULE_KIND } from "../store/turn.ts";
 import { entityIdOf, kindOf } from "../keyed/entity_id.ts";
@@ -81,23 +81,6 @@ export class RequestScope implements OperationRoutes {
   #idFor(entityId: string): string {
     return `${REQUEST_ID_PREFIX}${this.#requestId} ${textHash(entityId)}`;
   }
-}
-
-/** The methods of `Entities` that change a queue, and the position of their options. */
-const OPTIONS_INDEX_BY_QUEUE_METHOD = { pauseQueue: 1, resumeQueue: 1, limitQueue: 2 };
-
-/**
- * Makes the calls that change a queue use a request's routes. The other calls of `entities` go through its
- * `CoreRoutes`, but the core sends these itself, so they need the routes as an option.
- */
-export function routeQueueCallsThrough(request: RequestScope, entities: object): object {
-  const methods = entities as Record<string, (...args: unknown[]) => unknown>;
-  for (const [name, position] of Object.entries(OPTIONS_INDEX_BY_QUEUE_METHOD)) {
-    const call = methods[name]!.bind(entities);
-    methods[name] = (...args) =>
-      call(...args.slice(0, position), { ...args[position] as object, [ROUTES_OVERRIDE]: request });
-  }
-  return entities;
 }
 
 /** Whether a message is one of those with which Cinema reads a workflow or a schedule. */

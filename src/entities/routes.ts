@@ -30,6 +30,8 @@ export interface CoreRoutes {
    */
   readonly lasting: EntitiesCore;
   readonly actors: OperationRoutes;
+  /** The routes of the HTTP request for which all calls are made, if there is one. */
+  readonly request?: OperationRoutes | undefined;
   readonly feeds: FeedReaders;
   /** Whether a reload is in progress, so that a new core will serve calls even if `core` has closed. */
   readonly isBetween: boolean;
@@ -61,12 +63,13 @@ export interface CoreRoutes {
 }
 
 /** The routes to a core that is never replaced. */
-export function fixedRoutes(core: EntitiesCore): CoreRoutes {
+export function fixedRoutes(core: EntitiesCore, request?: OperationRoutes): CoreRoutes {
   return {
     core,
     own: core,
     lasting: core,
-    actors: core.home,
+    actors: request ?? core.home,
+    request,
     feeds: core.feeds,
     isBetween: false,
     expects: () => false,

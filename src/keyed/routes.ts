@@ -33,12 +33,6 @@ export interface Operation {
   readonly receipts?: readonly string[] | undefined;
 }
 
-/**
- * An internal option of the calls that change a queue. Its value is the routes through which the call is sent, such as
- * those of an HTTP request; see `entities/request_scope.ts`.
- */
-export const ROUTES_OVERRIDE: unique symbol = Symbol("via");
-
 /** Routes that carry operations as well as messages. */
 export interface OperationRoutes extends Routes {
   /** Performs an operation on the node that has the shard of `entityId`. */

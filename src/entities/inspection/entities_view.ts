@@ -25,8 +25,9 @@ import { workflowsIn } from "../../workflow/run/workflows_in.ts";
 import type { EntitiesCore } from "../core.ts";
 import { durableStoresOf, type DurableView, type KindView, type ProjectionView } from "./inspection.ts";
 import { LastingTroubles } from "./lasting_troubles.ts";
-import { RequestScope, routeQueueCallsThrough } from "../request_scope.ts";
+import { RequestScope } from "../request_scope.ts";
 import { type CoreRoutes, fixedRoutes } from "../routes.ts";
+import { QueueControls } from "../../workflow/queue/queue_controls.ts";
 import { scheduledKinds, scheduleTimes } from "./schedule_times.ts";
 
 /** A kind that this process hosts. */
@@ -62,7 +63,7 @@ export class EntitiesView implements DurableView {
     const view = new EntitiesView(core);
     const request = new RequestScope(core.home, id);
     view.request = request;
-    view.entities = routeQueueCallsThrough(request, this.#createEntities({ ...fixedRoutes(core), actors: request }));
+    view.entities = this.#createEntities(fixedRoutes(core, request));
     return view;
   }
 
@@ -163,7 +164,7 @@ export class EntitiesView implements DurableView {
   }
 
   queue(kind: string, options?: GroupOptions): Promise<QueueDetails> {
-    return this.#core.queueControls.read({ name: kind }, options);
+    return new QueueControls(this.#core).read({ name: kind }, options);
   }
 
   schedules(): Promise<readonly ScheduleTimes[]> {

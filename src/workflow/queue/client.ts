@@ -11,7 +11,7 @@ import { OPERATION_TIMEOUT_MS, PAGE_ROWS } from "../../keyed/limits.ts";
 import { METRICS_WAIT_MS } from "../limits.ts";
 import { EntityAddress } from "../../keyed/entity_ref.ts";
 import type { EntityRouter } from "../../durable/shard/entity_router.ts";
-import { type OperationRoutes, type Routes, ROUTES_OVERRIDE } from "../../keyed/routes.ts";
+import type { OperationRoutes, Routes } from "../../keyed/routes.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
 import { type Booking, QUEUE_KIND, type QueueOperation, type StoredStatus } from "./messages.ts";
 import type { Limits, QueueOverrides, QueueStatus } from "./options.ts";
@@ -128,14 +128,11 @@ export async function localQueues(router: EntityRouter): Promise<readonly QueueV
 
 /** Sends a request to a kind's queue. The reply to an operator's request is undefined if there never was a queue. */
 export function askQueue(
-  router: EntityRouter,
+  routes: Routes,
   kind: string,
   request: QueueMessage,
   options?: GroupOptions & { readonly until?: unknown },
 ): Promise<unknown> {
   const { group: _group, until: _until, ...sendOptions } = options ?? {};
-  return EntityAddress.of<never>(
-    (options as { [ROUTES_OVERRIDE]?: Routes } | undefined)?.[ROUTES_OVERRIDE] ?? router,
-    entityIdOf(QUEUE_KIND, kind),
-  ).send(request as never, sendOptions);
+  return EntityAddress.of<never>(routes, entityIdOf(QUEUE_KIND, kind)).send(request as never, sendOptions);
 }

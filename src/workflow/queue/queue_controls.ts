@@ -7,6 +7,7 @@ import { refuseUnknown } from "../../base/options/check_options.ts";
 import { type Kind, shown } from "../../keyed/kind.ts";
 import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import { optional } from "../../keyed/optional.ts";
+import type { Routes } from "../../keyed/routes.ts";
 import { askQueue, type GroupOptions, type QueueDetails, queueDetails } from "../../workflow/queue/client.ts";
 import { PAUSED_INDEFINITELY } from "../../workflow/queue/group_rules.ts";
 import { shortIdOf } from "../../workflow/queue/messages.ts";
@@ -17,14 +18,17 @@ import { HostedWorkflowKind } from "../../workflow/run/hosted_workflow_kind.ts";
 import type { EntitiesCore } from "../../entities/core.ts";
 
 /** The options of `pauseQueue`. */
-export type PauseOptions = GroupOptions & { readonly until?: Date | number | undefined };
+type PauseOptions = GroupOptions & { readonly until?: Date | number | undefined };
 
 /** Validates the calls on the queues of one `Entities`, sends them, and reports those that change something. */
 export class QueueControls {
   readonly #core: EntitiesCore;
+  /** The routes through which changes are sent. */
+  readonly #routes: Routes;
 
-  constructor(core: EntitiesCore) {
+  constructor(core: EntitiesCore, routes: Routes = core.home) {
     this.#core = core;
+    this.#routes = routes;
   }
 
   /** Implements `entities.queue`, and adds the details that the observer shows. */
@@ -47,7 +51,7 @@ export class QueueControls {
     if (!this.#mayRestrict(name)) throw noQueueError("pause", name);
     // `until: undefined` throws, as `group: undefined` does: a time that was not found must not pause for good.
     const until = "until" in Object(options) ? endOfPause(options!.until!, this.#core.home.now()) : undefined;
-    const isChanged = await askQueue(this.#core.home, name, pauseRequest(group, until), { ...options });
+    const isChanged = await askQueue(this.#routes, name, pauseRequest(group, until), options);
     if (isChanged === undefined) throw noQueueError("pause", name);
     if (!isChanged) return false;
     this.#emitRepaired("pause-queue", name, optional("group", options?.group));
@@ -62,7 +66,7 @@ export class QueueControls {
       ? { type: "setPaused", isPaused: false }
       : { type: "resumeGroup", group };
     if (!this.#mayLiftRestrictions(name)) throw noQueueError("resume", name);
-    const isChanged = await askQueue(this.#core.home, name, request, { ...options });
+    const isChanged = await askQueue(this.#routes, name, request, options);
     if (isChanged === undefined) throw noQueueError("resume", name);
     if (isChanged) this.#emitRepaired("resume-queue", name, optional("group", options?.group));
     return isChanged as boolean;
@@ -80,7 +84,7 @@ export class QueueControls {
       ? { type: "override", change }
       : { type: "overrideGroup", group, change };
     const isPossible = onlyRemovesOverrides ? this.#mayLiftRestrictions(name) : this.#mayRestrict(name);
-    const isChanged = isPossible ? await askQueue(this.#core.home, name, request, options) : undefined;
+    const isChanged = isPossible ? await askQueue(this.#routes, name, request, options) : undefined;
     if (isChanged === undefined) {
       throw new TypeError(`Cannot limit the queue of "${name}": host the kind with a queue, such as { queue: {} }`);
     }
