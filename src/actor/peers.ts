@@ -16,8 +16,8 @@ export interface Payloads {
   readonly request:
     | { readonly type: "deliver"; readonly stream: string; readonly message: AnyMessage }
     | { readonly type: "operate"; readonly stream: string }
-    | { readonly type: "owns"; readonly kind: string; readonly index: number }
-    | { readonly type: "released"; readonly kind: string; readonly index: number };
+    | { readonly type: "owns" | "forwarding" | "released"; readonly kind: string; readonly index: number }
+    | { readonly type: "projection" | "grace" | "loan" | "running" };
   readonly response: object;
   readonly push: { readonly type: "updates" } | { readonly type: "left" };
   readonly question: unknown;

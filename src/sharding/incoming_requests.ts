@@ -10,11 +10,10 @@ import { keyOf, kindOf } from "../keyed/entity_id.ts";
 import type { RunningKeys } from "./in_memory/running_keys.ts";
 import type { Balancer } from "./ownership/balancer.ts";
 import type { Sharding } from "./ownership/ownership.ts";
-import { type OwnsRequest, readOwnsRequest } from "./protocol/owns_requests.ts";
 import type { PeerResponse } from "./protocol/peer_response.ts";
 import type { PeerRequest } from "./protocol/peers.ts";
 import { logLostTell } from "./routing/lost_tells.ts";
-import { messageTaskOf } from "./routing/shard_task.ts";
+import { messageTaskOf, type ShardTask } from "./routing/shard_task.ts";
 import type { ShardedKind } from "./routing/sharded_kind.ts";
 
 export interface IncomingRequestsOptions extends Sharding {
@@ -31,17 +30,36 @@ export class IncomingRequests {
     this.#options = options;
   }
 
-  async receive(request: PeerRequest, call: IncomingCall): Promise<PeerResponse> {
-    if (request.type === "owns") return await this.#handleOwnsRequest(readOwnsRequest(request), call);
-    const { kinds, shards, reports } = this.#options;
-    const kind = kinds.get("stream" in request ? kindOf(request.stream) : request.kind);
+  receive(request: PeerRequest, call: IncomingCall): Promise<PeerResponse> {
+    return "stream" in request ? this.#receiveForActor(request, call) : this.#receiveForNode(request, call);
+  }
+
+  async #receiveForNode(request: Exclude<PeerRequest, { stream: string }>, call: IncomingCall): Promise<PeerResponse> {
+    // Accept immediately, so that the next request need not wait for this one and the store can batch the claims.
+    call.accepted();
+    const { kinds, balancer, running } = this.#options;
+    if (request.type === "grace" || request.type === "loan") return reply(await balancer.ownership.receive?.(request));
+    if (request.type === "running") return reply(await running.responder.respond(request));
+    const kind = kinds.get(request.kind);
     if (kind === undefined) return { kind: "moved" };
-    if (request.type === "released") {
-      // Accept immediately, so that the next request need not wait for this claim and the store can batch the claims.
-      call.accepted();
-      await this.#claimReleasedShard(kind, request);
-      return { kind: "reply" };
+    switch (request.type) {
+      case "owns": {
+        const response = kind.receiver.owns(request.index);
+        return await (balancer.exclusive.get(request.kind)?.explainDelay(request.index, response) ?? response);
+      }
+      case "projection":
+        return reply(await balancer.ownership.receive?.(request));
+      case "forwarding":
+        return reply(kind.forwardingAnnounced(request.index, request.backlog));
+      case "released":
+        return reply(await this.#claimReleasedShard(kind, request));
     }
+  }
+
+  async #receiveForActor(request: ShardTask["request"], call: IncomingCall): Promise<PeerResponse> {
+    const { kinds, shards, reports } = this.#options;
+    const kind = kinds.get(kindOf(request.stream));
+    if (kind === undefined) return { kind: "moved" };
     const response = await kind.receiver.receive(shardOf(keyOf(request.stream), shards), request, call);
     // The sender has cancelled this request, so it gets no response, and cannot learn that its tell was not delivered.
     // Log the loss here instead.
@@ -60,23 +78,8 @@ export class IncomingRequests {
       await kind.own.take(index);
     } else if (kind.assignedNodes[index] === peers.self) balancer.claimInBackground(request.kind, index);
   }
+}
 
-  #handleOwnsRequest(request: OwnsRequest, call: IncomingCall): PeerResponse | Promise<PeerResponse> {
-    const { kinds, balancer, running } = this.#options;
-    if ("kind" in request && !kinds.has(request.kind)) return { kind: "moved" };
-    call.accepted();
-    switch (request.type) {
-      case "ownership": {
-        const response = kinds.get(request.kind)!.receiver.owns(request.index);
-        return balancer.exclusive.get(request.kind)?.explainDelay(request.index, response) ?? response;
-      }
-      case "forwarding":
-        kinds.get(request.kind)!.forwardingAnnounced(request.index, request.backlog);
-        return { kind: "reply" };
-      case "running":
-        return running.responder.respond(request.query).then((value) => ({ kind: "reply", value }));
-      default:
-        return balancer.ownership.receive?.(request) ?? { kind: "reply" };
-    }
-  }
+function reply(value: unknown): PeerResponse {
+  return { kind: "reply", value };
 }

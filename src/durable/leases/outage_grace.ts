@@ -9,7 +9,6 @@ import type { Clock } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import { OUTAGE_GRACE } from "../../sharding/limits.ts";
-import { graceRequest } from "../../sharding/protocol/owns_requests.ts";
 import type { Peers } from "../../sharding/protocol/peers.ts";
 import { grantsGrace, type LeaseStatus, leaseStatusOf } from "./outage_grace_rules.ts";
 
@@ -79,8 +78,8 @@ export class OutageGrace {
   /** Requests a grace period. It is timed from the request, so it expires here before it does on the other node. */
   async #requestGrace(node: string): Promise<void> {
     const until = this.#clock.now() + OUTAGE_GRACE.promiseMs;
-    const options = { timeout: OUTAGE_GRACE.promiseMs, about: { target: node, messageType: "owns" } };
-    const response = await this.#peers.ask(node, graceRequest(this.#peers.self), options);
+    const options = { timeout: OUTAGE_GRACE.promiseMs, about: { target: node, messageType: "grace" } };
+    const response = await this.#peers.ask(node, { type: "grace", node: this.#peers.self }, options);
     if (response.kind === "reply" && response.value === true) this.#promisesReceived.set(node, until);
   }
 

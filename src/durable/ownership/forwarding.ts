@@ -9,7 +9,6 @@ import { isUnawaited } from "../../keyed/delivery.ts";
 import { NotStoredError } from "../../keyed/errors.ts";
 import type { SharedShardHost } from "../../durable/shard/shard.ts";
 import { IN_FLIGHT_WAIT_MS } from "../../sharding/limits.ts";
-import { forwardingRequest } from "../../sharding/protocol/owns_requests.ts";
 import type { Peers } from "../../sharding/protocol/peers.ts";
 import { messageTaskOf, operationTaskOf } from "../../sharding/routing/shard_task.ts";
 import type { ShardedKind } from "../../sharding/routing/sharded_kind.ts";
@@ -43,8 +42,9 @@ export function forwardingOf(
     },
     async announce(node, backlog) {
       if (node === peers.self) return;
-      const options = { timeout: IN_FLIGHT_WAIT_MS, about: { target: node, messageType: "owns" } };
-      await peers.ask(node, forwardingRequest(name, index, backlog), options).catch(ignore("The messages go anyway"));
+      const options = { timeout: IN_FLIGHT_WAIT_MS, about: { target: node, messageType: "forwarding" } };
+      const request = { type: "forwarding", kind: name, index, backlog } as const;
+      await peers.ask(node, request, options).catch(ignore("The messages go anyway"));
     },
   };
 }

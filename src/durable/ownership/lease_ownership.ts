@@ -29,10 +29,9 @@ import { ShardFence } from "../ownership/shard_fence.ts";
 import { ShardReconciler } from "../ownership/shard_reconciler.ts";
 import type { LocalShard, OwnedElsewhere, TakeOptions } from "../../sharding/placement/own_shards.ts";
 import type { ShardedProjection } from "../projection/sharded_projection.ts";
-import type { OwnsRequest } from "../../sharding/protocol/owns_requests.ts";
-import type { PeerResponse } from "../../sharding/protocol/peer_response.ts";
 import type { ShardLoans } from "../../durable/work_stealing/shard_loans.ts";
 import type { LeasedSharding } from "../../durable/leases/stored.ts";
+import type { LeaseRequest } from "../../sharding/protocol/peers.ts";
 
 /** A redirect repeats what the store has said, and only a later claim changes that. */
 export const LEASE_REDIRECTS: RedirectRules = { lifetimeMs: Infinity, isFromAnyNode: true, outlivesHosts: true };
@@ -181,17 +180,14 @@ export class LeaseOwnership implements Ownership {
     return this.sharding.context.eventLoop.explain(this.sharding.store.trouble?.());
   }
 
-  receive(request: OwnsRequest): PeerResponse | Promise<PeerResponse> {
+  receive(request: LeaseRequest): unknown {
     switch (request.type) {
       case "projection":
-        return { kind: "reply", value: this.projections.values().some(({ name }) => name === request.projection) };
+        return this.projections.values().some(({ name }) => name === request.name);
       case "grace":
-        return { kind: "reply", value: this.sharding.grace.spare(request.node) };
+        return this.sharding.grace.spare(request.node);
       case "loan":
-        return Promise.resolve(this.loans.get(request.loan.kind)?.receive(request.loan))
-          .then((value = 0) => ({ kind: "reply", value }));
-      default:
-        return { kind: "reply" };
+        return this.loans.get(request.kind)?.receive(request) ?? 0;
     }
   }
 

@@ -7,7 +7,6 @@ import { CinemaError } from "../../actor/errors/errors.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import { PROJECTION_ABSENT_MS } from "../../sharding/limits.ts";
-import { projectionRequest } from "../../sharding/protocol/owns_requests.ts";
 import type { Peers } from "../../sharding/protocol/peers.ts";
 
 export interface AbsentProjectionOptions {
@@ -47,20 +46,20 @@ export class AbsentProjection {
   async #checkOwners(): Promise<void> {
     const { kind, store, peers } = this.#options;
     const shards = await store.owned([kind]);
-    const shardByOwner = new Map<string, number>();
+    const owners = new Set<string>();
     for (const { index, owner = peers.self } of shards) {
       if (this.#stalledShards.delete(index) && owner !== peers.self && !this.#reportedNodes.has(owner)) {
-        shardByOwner.set(owner, index);
+        owners.add(owner);
       }
     }
-    const asked = [...shardByOwner].map(([node, index]) => this.#checkNode(node, index));
+    const asked = [...owners].map((node) => this.#checkNode(node));
     await Promise.all(asked.map((request) => request.catch(ignore("It is asked again if the shard stays stalled"))));
   }
 
-  async #checkNode(node: string, index: number): Promise<void> {
+  async #checkNode(node: string): Promise<void> {
     const { name, kind, peers, report } = this.#options;
-    const options = { timeout: PROJECTION_ABSENT_MS, about: { target: `/${kind}`, messageType: "owns" } };
-    const response = await peers.ask(node, projectionRequest(kind, index, name), options);
+    const options = { timeout: PROJECTION_ABSENT_MS, about: { target: `/${kind}`, messageType: "projection" } };
+    const response = await peers.ask(node, { type: "projection", kind, name }, options);
     if (response.kind !== "reply" || response.value === true) return;
     this.#reportedNodes.add(node);
     const why = `has not started the projection "${name}"`;

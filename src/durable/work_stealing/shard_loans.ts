@@ -21,7 +21,6 @@ import { LEASE_MS } from "../../keyed/limits.ts";
 import type { JobLoan, PermitUse, ShardLoad } from "../../durable/shard/features.ts";
 import { LOAN_ARRIVAL_MS, LOAN_OFFER_RESEND_MS, LOAN_OFFERS_MAX, LOAN_POLL_MS } from "../../sharding/limits.ts";
 import { shardsToLend, shardToLendJobFrom } from "./loan_rule.ts";
-import { loanOffer, loanRequest } from "../../sharding/protocol/owns_requests.ts";
 import type { LoanMessage, Peers } from "../../sharding/protocol/peers.ts";
 
 /**
@@ -135,8 +134,9 @@ export class ShardLoans {
     const { kind, clock, peers, loads } = this.#options;
     const all = loads();
     if (shardsToLend(all, 1).length === 0 && shardToLendJobFrom(all) === undefined) return this.#warnOfFewShards();
+    const offer = { type: "loan", kind, from: peers.self } as const;
     for (const node of nodes) {
-      if (peers.trySend(node, loanOffer(kind, peers.self)) === "sent") this.#offeredAt.set(node, clock.now());
+      if (peers.trySend(node, offer) === "sent") this.#offeredAt.set(node, clock.now());
     }
   }
 
@@ -179,8 +179,9 @@ export class ShardLoans {
       this.#lenders.delete(node);
       const { requests } = permits;
       const expectedWork = this.#expectedWork = { until: clock.now() + LOAN_ARRIVAL_MS, requests: Infinity };
-      const options = { timeout: LEASE_MS, about: { target: node, messageType: "owns" } };
-      const response = await peers.ask(node, loanRequest(kind, peers.self, capacity, invitation), options);
+      const options = { timeout: LEASE_MS, about: { target: node, messageType: "loan" } };
+      const request = { type: "loan", kind, from: peers.self, room: capacity, invitation } as const;
+      const response = await peers.ask(node, request, options);
       const steps = response.kind === "reply" ? response.value as number : 0;
       expectedWork.until = clock.now() + LOAN_ARRIVAL_MS;
       expectedWork.requests = requests + Math.min(steps, capacity);

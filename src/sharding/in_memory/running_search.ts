@@ -18,7 +18,6 @@ import { Sleeper } from "../../base/waiting/delay.ts";
 import { MessageError } from "../../actor/errors/message_errors.ts";
 import { durableKindError } from "../../keyed/running_errors.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
-import { runningRequest } from "../protocol/owns_requests.ts";
 import type { Peers, RunningKeysRequest, RunningKeysResponse } from "../protocol/peers.ts";
 import type { RunningKeysResponder } from "./running_responder.ts";
 
@@ -166,7 +165,7 @@ export class RunningSearch {
   async #askPeer(node: string, request: RunningKeysRequest): Promise<RunningKeysResponse | undefined> {
     const about = { target: node, messageType: this.#publicMethodName };
     const options = { timeout: Infinity, signal: this.#failed.signal, about };
-    const response = await this.#context.peers.ask(node, runningRequest(request), options).catch((error) => {
+    const response = await this.#context.peers.ask(node, { type: "running", ...request }, options).catch((error) => {
       if (!(error instanceof MessageError)) throw error;
       this.#blockingReasons.set(node, `the node ${node} does not answer (${error.message})`);
     });

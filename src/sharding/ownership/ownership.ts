@@ -15,9 +15,7 @@ import type { PeriodPeers } from "../exclusive/period_peers.ts";
 import type { OwnerReader } from "../in_memory/running_search.ts";
 import type { LocalShard, OwnedElsewhere, TakeOptions } from "../placement/own_shards.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
-import type { OwnsRequest } from "../protocol/owns_requests.ts";
-import type { PeerResponse } from "../protocol/peer_response.ts";
-import type { Peers } from "../protocol/peers.ts";
+import type { LeaseRequest, Peers } from "../protocol/peers.ts";
 import type { ShardedKind } from "../routing/sharded_kind.ts";
 
 /** What the parts of sharding on one node share. */
@@ -95,8 +93,8 @@ export interface Ownership {
   newSuspensions?(name: string, members: PeriodPeers): Suspensions;
   /** Says why claims fail now, to explain a timeout. */
   trouble?(): Error | undefined;
-  /** Handles a request that only this rule's nodes send. */
-  receive?(request: OwnsRequest): PeerResponse | Promise<PeerResponse>;
+  /** Handles a request that only this rule's nodes send, and returns the value of the reply. */
+  receive?(request: LeaseRequest): unknown;
 
   /** Called when the number of nodes that host a kind rises from zero. */
   hostFound?(name: string): void;

@@ -12,7 +12,6 @@ import type { JobLoan } from "../../durable/shard/features.ts";
 import type { Operation } from "../../keyed/routes.ts";
 import type { KeyRange } from "../../keyed/key_range.ts";
 import { IN_FLIGHT_WAIT_MS } from "../limits.ts";
-import { ownershipRequest } from "./owns_requests.ts";
 import type { PeerResponse } from "./peer_response.ts";
 import type { PeriodRequest } from "./period_requests.ts";
 
@@ -30,9 +29,8 @@ export interface EntityNode {
  * A request from one node to another.
  *
  * A node that does not own a shard _bounces_ the messages for it, that is, returns them undelivered, and counts them. A
- * sender learns that count from the reply to its `ownershipRequest`, and includes it in each request as `bounces`. If
- * the count has changed since, the receiver bounces this request too, so that the sender can resend all of them in
- * order.
+ * sender learns that count from the reply to its request `owns`, and includes it in each request as `bounces`. If the
+ * count has changed since, the receiver bounces this request too, so that the sender can resend all of them in order.
  */
 export type PeerRequest =
   /** A message for an actor. With `isTell`, the sender waits only until the message is in the mailbox. */
@@ -66,17 +64,16 @@ export type PeerRequest =
     readonly isForwarded?: true;
     readonly bounces?: number | undefined;
   }
-  /** One of the requests of `owns_requests.ts`. */
-  | {
-    readonly type: "owns";
-    readonly kind: string;
-    readonly index: number;
-    readonly projection?: string;
-    readonly backlog?: "coming" | "sent";
-    readonly spare?: string;
-    readonly loan?: LoanMessage;
-    readonly running?: RunningKeysRequest;
-  }
+  /** Asks whether the receiver owns a shard, which it claims if it can. */
+  | { readonly type: "owns"; readonly kind: string; readonly index: number }
+  /** Tells a shard's next owner that forwarded messages, which others must not overtake, are coming or were sent. */
+  | { readonly type: "forwarding"; readonly kind: string; readonly index: number; readonly backlog: "coming" | "sent" }
+  /** Asks whether a projection runs on the receiver. */
+  | { readonly type: "projection"; readonly kind: string; readonly name: string }
+  /** Asks the receiver not to claim the shards of `node` in a store outage. */
+  | { readonly type: "grace"; readonly node: string }
+  | ({ readonly type: "loan" } & LoanMessage)
+  | ({ readonly type: "running" } & RunningKeysRequest)
   /**
    * Announces that the sender has released a shard, which the receiver should claim. `version` is the code version that
    * the shard's data needs, and `isLoan` is set if the receiver has borrowed the shard.
@@ -89,6 +86,9 @@ export type PeerRequest =
     readonly isLoan?: true;
   };
 
+/** The requests that only nodes with a store send. */
+export type LeaseRequest = Extract<PeerRequest, { type: "projection" | "grace" | "loan" }>;
+
 /** Identifies a call across its attempts; see `routing/received_calls.ts`. */
 export interface CallNumber {
   /** A random name of the sender, which changes when it restarts. */
@@ -98,7 +98,10 @@ export interface CallNumber {
   readonly attempt: number;
 }
 
-/** A work-stealing message: an offer to lend shards or, with `room` (spare step capacity), a request to borrow. */
+/**
+ * A work-stealing message: an offer to lend shards or, with `room`, a request to borrow shards with about that many
+ * waiting steps. The reply is the number of steps that were lent.
+ */
 export interface LoanMessage {
   readonly kind: string;
   readonly from: string;
@@ -155,5 +158,5 @@ export function openPeers(node: EntityNode, listener: PeersListener): Peers {
 /** Pings a node, with an ownership request for an unknown kind, which is answered immediately. */
 export function isResponsive(peers: Peers, node: string): Promise<boolean> {
   const options = { timeout: IN_FLIGHT_WAIT_MS, about: { target: node, messageType: "owns" } };
-  return peers.ask(node, ownershipRequest("", 0), options).then(() => true, () => false);
+  return peers.ask(node, { type: "owns", kind: "", index: 0 }, options).then(() => true, () => false);
 }

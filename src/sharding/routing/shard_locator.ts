@@ -15,7 +15,6 @@ import { MessageError } from "../../actor/errors/message_errors.ts";
 import { LEASE_MS } from "../../keyed/limits.ts";
 import { CLAIM_RETRY_MS, IN_FLIGHT_WAIT_MS } from "../limits.ts";
 import type { OwnedElsewhere, OwnShards } from "../placement/own_shards.ts";
-import { ownershipRequest } from "../protocol/owns_requests.ts";
 import type { OutgoingHost, ShardLocation } from "./outgoing_message.ts";
 import { askNode } from "./remote_asks.ts";
 import type { ShardBuffer } from "./shard_buffer.ts";
@@ -128,7 +127,7 @@ export class ShardLocator {
       this.#unconfirmedReasons.set(index, new Error(text));
     }
     const askOptions = { timeout: LEASE_MS, signal: this.#kind.closed };
-    const request = ownershipRequest(this.#options.name, index);
+    const request = { type: "owns", kind: this.#options.name, index } as const;
     const task = { ...operationTaskOf(entityId, { name: "status" }), messageType: "owns" };
     const response = await askNode(this.#kind.outgoingHost, task, { node, request, askOptions }).catch((error) =>
       error
@@ -217,7 +216,7 @@ export class ShardLocator {
       return;
     }
     const about = { target: node, messageType: "owns" };
-    peers.ask(node, ownershipRequest(kind, index), { timeout: IN_FLIGHT_WAIT_MS, signal: this.#kind.closed, about })
+    peers.ask(node, { type: "owns", kind, index }, { timeout: IN_FLIGHT_WAIT_MS, signal: this.#kind.closed, about })
       .finally(() => this.#pendingOwnerQueries.delete(index))
       .then((response) => {
         if (response.kind !== "reply") return;

@@ -136,10 +136,10 @@ Deno.test("a message that is sent while forwarded ones are on their way does not
   assertEquals(cluster.trouble, []);
 });
 
-Deno.test("messages keep their order when a shard moves to an older release without forwarding support", async () => {
+Deno.test("messages keep their order when a shard moves to a node that ignores the notice of forwarding", async () => {
   await using cluster = new Cluster(1);
   const [a, b] = await cluster.hostTwo();
-  cluster.network.intercept = (request) => request.type === "owns" && request.backlog ? { kind: "moved" } : undefined;
+  cluster.network.intercept = (request) => request.type === "forwarding" ? { kind: "moved" } : undefined;
   const worker = b.at(Workers, "ada");
   const sent: Promise<unknown>[] = [];
   for (const n of upTo(100)) {

@@ -19,7 +19,7 @@ export async function startHosts(fleet: Fleet, names: string[], options: HostOpt
 export function interceptQuestions(intercept: () => PeerResponse | void): Disposable {
   const { receive } = IncomingRequests.prototype;
   IncomingRequests.prototype.receive = function (request, call) {
-    const response = "running" in request ? intercept() : undefined;
+    const response = request.type === "running" ? intercept() : undefined;
     if (response === undefined) return receive.call(this, request, call);
     call.accepted();
     return Promise.resolve(response);
