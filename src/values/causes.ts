@@ -22,14 +22,17 @@ export function textOfCause(cause: unknown): string | undefined {
   }
 }
 
-/** Decodes a cause and attaches it to an error. If decoding fails, that failure becomes the cause. */
+/** Decodes a cause. If decoding fails, that failure is the cause. */
+export function causeOfText(text: string | undefined): unknown {
+  try {
+    return text ? valueOfText(text) : undefined;
+  } catch (why) {
+    return why;
+  }
+}
+
+/** Decodes a cause, and attaches it to an error. */
 export function withCause<E extends Error>(error: E, text: string | undefined): E {
   if (!text) return error;
-  let value: unknown;
-  try {
-    value = valueOfText(text);
-  } catch (why) {
-    value = why;
-  }
-  return Object.defineProperty(error, "cause", { value, writable: true, configurable: true });
+  return Object.defineProperty(error, "cause", { value: causeOfText(text), writable: true, configurable: true });
 }

@@ -16,7 +16,7 @@ import {
   UnhandledMessageError,
 } from "../../actor/errors/message_errors.ts";
 import type { Outcome } from "../../actor/errors/outcome.ts";
-import { textOfCause, withCause } from "../../values/causes.ts";
+import { causeOfText, textOfCause, withCause } from "../../values/causes.ts";
 import { codeOf, type ErrorCode, withCode } from "../../keyed/error_codes.ts";
 import { ActorHeldError, NotStoredError, OwnerLostError, StoreLostError } from "../../keyed/errors.ts";
 import { optional } from "../../keyed/optional.ts";
@@ -43,14 +43,8 @@ type ErrorResponse =
   }
   & (
     | { readonly kind: "rejection"; readonly detail?: unknown; readonly of?: ClassOfRejection }
-    | { readonly kind: "error"; readonly name: string; readonly outcome: Outcome; readonly cause?: SerializedCause }
+    | { readonly kind: "error"; readonly name: string; readonly outcome: Outcome }
   );
-
-/** The name and text of an error's cause, which may be any thrown value. */
-interface SerializedCause {
-  readonly name: string;
-  readonly text: string;
-}
 
 /** The errors of a message, by their names on the wire. */
 const ERROR_CLASSES_BY_NAME = {
@@ -74,34 +68,35 @@ export function responseOf(error: unknown): PeerResponse {
     const parts = { ...optional("detail", detail), ...optional("of", classOfRejection(error)) };
     return { kind: "rejection", text, code, ...parts, ...optional("causeText", textOfCause(error.cause)) };
   }
-  if (!(error instanceof MessageError)) {
-    const cause = causeOf(error);
-    const causes = { cause, ...optional("causeText", textOfError(error)) };
-    return { kind: "error", name: "ActorFailedError", text: cause.text, code, outcome: "handled", ...causes };
+  if (error instanceof MessageError) {
+    const { name, message: text, outcome, cause } = error;
+    const causeText = cause === undefined ? undefined : textOfCause(asError(cause));
+    return { kind: "error", name, text, code, outcome, causeText };
   }
-  const { name, message: text, outcome } = error;
-  const cause = error.cause === undefined ? undefined : causeOf(error.cause);
-  const causes = { ...optional("cause", cause), ...optional("causeText", textOfError(error.cause)) };
-  return { kind: "error", name, text, code, outcome, ...causes };
+  const cause = asError(error);
+  const causeText = textOfCause(cause);
+  return { kind: "error", name: "ActorFailedError", text: cause.message, code, outcome: "handled", causeText };
 }
 
 /** Decodes a response into the error for the sender. */
 export function errorOf(response: ErrorResponse, about: MessageErrorOptions, timeoutMs: number): Error {
-  const error = withCause(restoreError(response, about, timeoutMs), response.causeText);
+  const error = restoreError(response, about, timeoutMs);
   return response.code ? withCode(response.code, error) : error;
 }
 
 function restoreError(response: ErrorResponse, about: MessageErrorOptions, timeoutMs: number): Error {
-  if (response.kind === "rejection") return restoreRejection(response.text, response.detail, response.of);
-  const { name, text, outcome, cause } = response;
-  const options = cause === undefined ? about : { ...about, cause: errorFrom(cause) };
+  const { text, causeText } = response;
+  if (response.kind === "rejection") return withCause(restoreRejection(text, response.detail, response.of), causeText);
+  const { name, outcome } = response;
+  const cause = causeOfText(causeText) as Error | undefined;
+  const options = { ...about, cause };
   if (name === "AskTimeoutError") {
     const known = { started: undefined, queued: undefined, busyMs: undefined, outcome: outcomeOfTimeout(outcome) };
     // Distinguish two cases by the error's text. Either this ask has timed out, or the handler has made an ask of its
     // own and rethrown that ask's timeout, possibly long before this ask would have timed out.
     const isNested = !text.includes(` from ${about.target} within `);
     const why = isNested ? `an ask that the actor has made has timed out (${text})` : undefined;
-    const note = isNested ? undefined : cause?.text;
+    const note = isNested ? undefined : cause?.message;
     return new AskTimeoutError({
       ...options,
       timeoutMs,
@@ -113,7 +108,7 @@ function restoreError(response: ErrorResponse, about: MessageErrorOptions, timeo
   if (Object.hasOwn(ERROR_CLASSES_BY_NAME, name)) {
     return new ERROR_CLASSES_BY_NAME[name as keyof typeof ERROR_CLASSES_BY_NAME](text, options);
   }
-  // A newer version may send an error that this one does not know.
+  // Any other error, such as that of a connection, keeps only its outcome.
   return outcome === "not-delivered" ? new MailboxClosedError(text, options) : new HandlerAbandonedError(text, options);
 }
 
@@ -121,18 +116,7 @@ function outcomeOfTimeout(outcome: Outcome): "not-delivered" | "unknown" {
   return outcome === "not-delivered" ? outcome : "unknown";
 }
 
-function causeOf(error: unknown): SerializedCause {
-  if (error instanceof Error) return { name: error.name, text: error.message };
-  return { name: typeof error, text: String(error) };
-}
-
-/** Encodes a thrown `Error`. Any other thrown value reaches the caller only as an error with its string form. */
-function textOfError(thrown: unknown): string | undefined {
-  return thrown instanceof Error ? textOfCause(thrown) : undefined;
-}
-
-function errorFrom({ name, text }: SerializedCause): Error {
-  const error = new Error(text);
-  error.name = name;
-  return error;
+/** A thrown value that is no `Error` reaches the caller as an error with its string form, named after its type. */
+function asError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : Object.assign(new Error(String(thrown)), { name: typeof thrown });
 }
