@@ -7,7 +7,6 @@
 import type { Context } from "../../context.ts";
 import { ContextClosedError } from "../../errors/errors.ts";
 import { ActorContext } from "../life/actor_context.ts";
-import type { Cell } from "../life/cell.ts";
 import { noteProgress } from "../life/finishing.ts";
 import type { SideWork } from "./context_owner.ts";
 import { newAbortReason } from "../reporting/own_aborts.ts";
@@ -19,14 +18,6 @@ import { chunksOf, type ReplyChunks } from "./reply_chunks.ts";
 import type { Resumable } from "./scheduler.ts";
 
 type SourceState = "idle" | "reading" | "ended";
-
-/** The reply streams of each actor that were read and have not ended. Few actors have any, so `Cell` has no field. */
-const openSources: WeakMap<Cell, Set<Resumable>> = new WeakMap();
-
-/** Whether a reader is in the middle of one of an actor's reply streams. */
-export function hasOpenReplyStream(cell: Cell): boolean {
-  return (openSources.get(cell)?.size ?? 0) > 0;
-}
 
 /** The underlying source of one reply stream. It reads one chunk at a time, and only when the reader wants one. */
 export class ReplySource<T> implements Resumable {
@@ -140,8 +131,6 @@ export class ReplySource<T> implements Resumable {
     if (state === "ended") this.#stopListening?.();
     if (this.#actor === undefined) return;
     const { cell, incarnation } = this.#actor;
-    if (state === "ended") openSources.get(cell)?.delete(this);
-    else if (this.#chunks === undefined) openSources.set(cell, (openSources.get(cell) ?? new Set()).add(this));
     if (state === "reading") incarnation.replyReads++;
     else if (wasReading) {
       incarnation.replyReads--;
