@@ -13,7 +13,14 @@ import {
   type UpDownCounter,
 } from "@opentelemetry/api";
 import type { NodeStatus } from "../../cluster/mod.ts";
-import { type DurableCounts, type FiguresByName, type MemberView, StoreFigures } from "../actor/spi.ts";
+import {
+  type DurableCounts,
+  type MemberView,
+  type Series,
+  STORE_METRICS,
+  StoreFigures,
+  type StoreMetric,
+} from "../actor/spi.ts";
 import type { Guard } from "./guard.ts";
 import { Labels, nameText } from "./labels.ts";
 
@@ -29,51 +36,18 @@ const TURNS = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000];
 /** Every status is reported, so that one without members drops to 0. */
 const STATUSES: readonly NodeStatus[] = ["up", "suspect", "down", "left"];
 
-/** What waits in the stores: the figure, and the name, unit and description of its metric. */
-const PENDING = [
-  ["waiting", "cinema.durable.pending_turns", "{turn}", "Turns of durable actors that wait to be stored"],
-  ["recoveries", "cinema.durable.pending_recoveries", "{actor}", "Actors that are being loaded, or wait for that"],
-  ["deliveries", "cinema.durable.pending_deliveries", "{delivery}", "Tells and due timers that are under way"],
-  ["waitingCalls", "cinema.durable.pending_calls", "{call}", "Calls to workflows that wait to be sent"],
-  ["stuckShards", "cinema.durable.stuck_shards", "{shard}", "Shards that cannot move because of running steps"],
-] as const;
+/** The instrument for each type of a store's metric. */
+const INSTRUMENTS = {
+  total: "createObservableCounter",
+  count: "createObservableUpDownCounter",
+  gauge: "createObservableGauge",
+} as const;
 
-/** The counts of a store that only grow. */
-const TOTALS = [
-  ["refusedCalls", "cinema.durable.refused_calls", "{call}", "Calls that were refused because of overload"],
-  ["abortedSteps", "cinema.workflow.aborted_steps", "{step}", "Steps that were aborted, and run again"],
-  ["lentShards", "cinema.workflow.lent_shards", "{shard}", "Shards that were lent to a worker with room"],
-] as const;
-
-/** The counts of each kind of workflow: the figure, and the name and description of its metric. */
-const WORKFLOWS = [
-  ["held", "cinema.workflow.held", "Workflows that cannot continue"],
-  ["unfinished", "cinema.workflow.unfinished", "Workflows that have started and not ended"],
-  ["waiting", "cinema.workflow.backlog", "Workflows that only wait for a slot or a retry"],
-  ["parked", "cinema.workflow.parked", "Workflows that have left memory because many wait"],
-] as const;
-
-/** The counts of each queue: the figure, and the name and description of its metric. */
-const QUEUES = [
-  ["running", "cinema.queue.running", "Workflows that have a slot"],
-  ["idle", "cinema.queue.idle", "Begun workflows that need no slot now"],
-  ["waiting", "cinema.queue.waiting", "Workflows that wait in a queue"],
-] as const;
-
-/** The lasting troubles of a store: the flag, and the name and description of its metric. */
-const TROUBLED_STORES = [
-  ["isSilent", "cinema.durable.silent_stores", "Stores that do not renew the lease of this process"],
-  ["isUnwritable", "cinema.durable.unwritable_stores", "Stores that could not write their latest commit"],
-  ["isBlocked", "cinema.durable.blocked_stores", "Stores that renew the lease, while other statements fail or wait"],
-] as const;
-
-/** The lasting troubles of each kind: the figure, and the name, unit and description of its metric. */
-const TROUBLES_BY_KIND = [
-  ["failingWorkflows", "cinema.durable.failing_workflow_age", "s", "How long one workflow has kept failing"],
-  ["failingDeliveries", "cinema.durable.failing_delivery_age", "s", "How overdue the oldest failing timer or tell is"],
-  ["unservedKinds", "cinema.durable.unserved_kinds", "{kind}", "Kinds whose work no node takes"],
-  ["overdueKinds", "cinema.durable.overdue_kinds", "{kind}", "Kinds that no node hosts, and whose timers are overdue"],
-] as const;
+/**
+ * In the metrics of these readers, a name that is gone gets 0, because an SDK may repeat its last value. A deleted
+ * schedule gets none, because an alert would take that time for a schedule that has fallen behind.
+ */
+const ZEROED_READERS: ReadonlySet<StoreMetric["reader"]> = new Set(["ofQueues", "ofTroubles", "ofProjections"]);
 
 /** How a handler ended. */
 export type HandlingOutcome = "ok" | "failed" | "rejected" | "abandoned" | "unhandled";
@@ -87,8 +61,6 @@ export interface ClassCounts {
   /** How many messages are in their mailboxes. */
   queued: number;
 }
-
-type ReadFigures = (figures: StoreFigures) => FiguresByName | Promise<FiguresByName>;
 
 interface NodeView {
   readonly id: string;
@@ -182,9 +154,8 @@ export class Meters implements Disposable {
     this.durableFailures = count("cinema.durable.failures", "{failure}", "Durable failures that have no caller");
     this.workflowEnds = count("cinema.workflow.ended", "{workflow}", "Workflows that have ended");
     this.#observe(meter);
-    this.#observeStores(meter);
-    this.#observeLoad(meter);
-    this.#observeTroubles(meter);
+    this.#observeEventLoop(meter);
+    for (const metric of STORE_METRICS) this.#observeStores(meter, metric);
   }
 
   /** Includes a cluster node in the metrics until the result is disposed of. */
@@ -199,7 +170,9 @@ export class Meters implements Disposable {
     return {
       [Symbol.dispose]: () => {
         if (!this.#stores.delete(counts)) return;
-        for (const [figure] of TOTALS) this.#earlier[figure] += counts[figure];
+        for (const total of ["refusedCalls", "abortedSteps", "lentShards"] as const) {
+          this.#earlier[total] += counts[total];
+        }
       },
     };
   }
@@ -211,106 +184,33 @@ export class Meters implements Disposable {
     this.#stores.clear();
   }
 
-  /** Registers the metrics of this process's stores, summed by kind. */
-  #observeStores(meter: Meter): void {
-    const count = this.#upDownCounters(meter);
-    const byKind =
-      (attribute: string, figure: "loaded" | typeof WORKFLOWS[number][0]) => (result: ObservableResult) => {
-        for (const [name, sum] of new StoreFigures(this.#stores).ofKinds(figure)) {
-          result.observe(sum, { [attribute]: nameText(name) });
-        }
-      };
-    const loaded = byKind("cinema.durable.kind", "loaded");
-    count("cinema.durable.actor.count", "{actor}", "Durable actors that are in memory", loaded);
-    for (const [figure, name, description] of WORKFLOWS) {
-      count(name, "{workflow}", description, byKind("cinema.workflow.name", figure));
-    }
-    const byQueue = (figure: typeof QUEUES[number][0] | "overrideCount" | "oldestSeconds") =>
-      this.#byName("cinema.workflow.name", (figures) => figures.ofQueues(figure));
-    for (const [figure, name, description] of QUEUES) count(name, "{workflow}", description, byQueue(figure));
-    const overrides = "Overridden limits of a queue, plus its groups that have overrides";
-    count("cinema.queue.overrides", "{override}", overrides, byQueue("overrideCount"));
-    const description = "How long the oldest workflow in a queue has waited";
-    const oldest = meter.createObservableGauge("cinema.queue.oldest_age", { unit: "s", description });
-    this.#watch(oldest, byQueue("oldestSeconds"));
-    for (const which of ["last", "next"] as const) this.#observeSchedules(meter, which);
-  }
-
-  /** Registers what waits, what was refused or aborted, and the delay of the event loop. */
-  #observeLoad(meter: Meter): void {
-    const count = this.#upDownCounters(meter);
-    const sum = (figure: typeof TOTALS[number][0] | typeof PENDING[number][0]) =>
-      [...this.#stores].reduce((sum, store) => sum + store[figure], 0);
-    const whileOpen = (read: () => number) => (result: ObservableResult) => {
-      if (this.#stores.size > 0) result.observe(read());
-    };
-    for (const [figure, name, unit, description] of PENDING) {
-      count(
-        name,
-        unit,
-        description,
-        whileOpen(() => sum(figure)),
-      );
-    }
-    for (const [figure, name, unit, description] of TOTALS) {
-      const counter = meter.createObservableCounter(name, { unit, description });
-      this.#watch(counter, (result) => result.observe(this.#earlier[figure] + sum(figure)));
-    }
-    const lag = meter.createObservableGauge("cinema.event_loop.lag.max", {
-      unit: "s",
-      description: "The longest delay of a timer in the last one to two minutes",
-    });
-    this.#watch(lag, whileOpen(() => Math.max(...[...this.#stores].map((store) => store.eventLoopDelayMs)) / 1_000));
-  }
-
-  /** Registers the figures that stay up for as long as a trouble lasts. */
-  #observeTroubles(meter: Meter): void {
-    for (const [flag, name, description] of TROUBLED_STORES) {
-      this.#upDownCounters(meter)(name, "{store}", description, (result) => {
-        result.observe(new StoreFigures(this.#stores).troubled(flag));
-      });
-    }
-    for (const [figure, name, unit, description] of TROUBLES_BY_KIND) {
-      const gauge = meter.createObservableGauge(name, { unit, description });
-      this.#watch(gauge, this.#byName("cinema.durable.kind", (figures) => figures.ofTroubles(figure)));
-    }
-    const description = "The age of the oldest event that waits for a projection";
-    const lag = meter.createObservableGauge("cinema.projection.lag", { unit: "s", description });
-    this.#watch(lag, this.#byName("cinema.projection.name", (figures) => figures.ofProjections()));
-  }
-
-  /** Observes a value for each name. A name that is gone gets 0, because an SDK may repeat its last value. */
-  #byName(attribute: string, read: ReadFigures): (result: ObservableResult) => Promise<void> {
+  /** Registers a metric of this process's stores. */
+  #observeStores(meter: Meter, { type, labels, telemetry, unit, description, reader, read }: StoreMetric): void {
     const seen = new Set<string>();
-    return async (result) => {
-      const values = await read(new StoreFigures(this.#stores));
-      for (const name of values.keys()) seen.add(name);
-      for (const name of seen) {
-        this.#guard.attempt(() => result.observe(values.get(name) ?? 0, { [attribute]: nameText(name) }));
+    const report = (result: ObservableResult, found: Iterable<Series>): void => {
+      for (const series of ZEROED_READERS.has(reader) ? withZeros(found, seen) : found) {
+        const attributes = labels.map((label, at) => [`cinema.${label.telemetry}`, nameText(series[at] as string)]);
+        this.#guard.attempt(() => result.observe(series.at(-1) as number, Object.fromEntries(attributes)));
       }
     };
-  }
-
-  /** A deleted schedule gets no 0, because an alert would take that time for a schedule that has fallen behind. */
-  #observeSchedules(meter: Meter, which: "last" | "next"): void {
-    const description = `The scheduled time of the ${which} run of a schedule, since 1970`;
-    const gauge = meter.createObservableGauge(`cinema.schedule.${which}_run`, { unit: "s", description });
-    this.#watch(gauge, async (result) => {
-      for (const [kind, name, seconds] of await new StoreFigures(this.#stores).ofSchedules(which)) {
-        const attributes = { "cinema.workflow.name": nameText(kind), "cinema.schedule.name": nameText(name) };
-        this.#guard.attempt(() => result.observe(seconds, attributes));
-      }
+    this.#watch(meter[INSTRUMENTS[type]](`cinema.${telemetry}`, { unit, description }), (result) => {
+      const found = read(new StoreFigures(this.#stores, this.#earlier));
+      return found instanceof Promise ? found.then((found) => report(result, found)) : report(result, found);
     });
   }
 
-  /** Returns a factory for up-down counters. Unlike gauges, their series may be summed by a backend. */
-  #upDownCounters(meter: Meter) {
-    return (name: string, unit: string, description: string, look: (result: ObservableResult) => void): void =>
-      this.#watch(meter.createObservableUpDownCounter(name, { unit, description }), look);
+  #observeEventLoop(meter: Meter): void {
+    const description = "The longest delay of a timer in the last one to two minutes";
+    this.#watch(meter.createObservableGauge("cinema.event_loop.lag.max", { unit: "s", description }), (result) => {
+      const delays = [...this.#stores].map((store) => store.eventLoopDelayMs);
+      if (delays.length > 0) result.observe(Math.max(...delays) / 1_000);
+    });
   }
 
   #observe(meter: Meter): void {
-    const count = this.#upDownCounters(meter);
+    // Unlike those of a gauge, the series of an up-down counter may be summed by a backend.
+    const count = (name: string, unit: string, description: string, look: (result: ObservableResult) => void): void =>
+      this.#watch(meter.createObservableUpDownCounter(name, { unit, description }), look);
     count("cinema.actor.count", "{actor}", "Actors that have not ended", (result) => {
       for (const { alive, attributes } of this.classes.all()) result.observe(alive, attributes);
     });
@@ -348,4 +248,11 @@ export class Meters implements Disposable {
     observable.addCallback(callback);
     this.#callbacks.push(() => observable.removeCallback(callback));
   }
+}
+
+/** Adds a 0 for each name that was `seen` before, and is gone. The series have one label. */
+function withZeros(found: Iterable<Series>, seen: Set<string>): Series[] {
+  const values = new Map(found as Iterable<readonly [string, number]>);
+  for (const name of values.keys()) seen.add(name);
+  return Array.from(seen, (name) => [name, values.get(name) ?? 0]);
 }

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { ScheduleTimes, TroubleFigures } from "../../actor/runtime/reporting/instrument.ts";
+import type { DurableCounts, KindCounts } from "../../actor/runtime/reporting/instrument.ts";
 import type { ActorSystem } from "../../actor/system.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
 import type { ProjectionStatus } from "../../durable/projection/projection.ts";
@@ -15,24 +15,11 @@ import type { WorkflowView } from "../../workflow/run/overview.ts";
 import type { RequestScope } from "../request_scope.ts";
 
 /** A kind that this process hosts. */
-export interface KindView {
-  readonly name: string;
+export interface KindView extends KindCounts {
   /** The class name of the kind's actors; `"Workflow"` for workflows. */
   readonly className: string;
   /** Set if the kind is hosted with `hostInMemory`, so that its actors are not stored. */
   readonly isInMemory?: true;
-  /** The number of the kind's actors that are loaded in memory. */
-  readonly loaded: number;
-  /** The number of held workflows; undefined for actors. */
-  readonly held: number | undefined;
-  /** The number of workflows that have started and not ended, including the held ones; undefined for actors. */
-  readonly unfinished?: number;
-  /** How many unfinished workflows only wait for a `maxSteps` permit or a retry, excluding stored backoffs. */
-  readonly waiting?: number;
-  /** How many waiting, held or paused workflows were evicted from memory because of a backlog. */
-  readonly parked?: number;
-  /** How many workflows have ended in this process, by cause; undefined for actors. */
-  readonly ended?: Readonly<Record<string, number>>;
   /** Whether this process hosts the kind with a queue, whose status `entities.queue` returns. */
   readonly hasQueue?: true;
   /** Whether this process hosts the kind with the option `delay`. */
@@ -53,7 +40,7 @@ export interface ProjectionView extends ProjectionStatus {
  *
  * @typeParam E `Entities`, which lies above this folder.
  */
-export interface DurableView<E = unknown> {
+export interface DurableView<E = unknown> extends DurableCounts {
   /** The public API, through which the observer reads the store and makes repairs. */
   readonly entities: E;
   /** Whether these entities can reach kinds that only other nodes host. */
@@ -68,35 +55,14 @@ export interface DurableView<E = unknown> {
   readonly commits: number;
   /** The total number of committed turns. */
   readonly turns: number;
-  /** The number of turns that are waiting to be committed. */
-  readonly waiting: number;
-  /** Actors that are being loaded from the store, or are waiting to be. */
-  readonly recoveries: number;
-  /** The number of workflow calls, such as `start` and `status`, that are queued for sending. */
-  readonly waitingCalls: number;
-  /** Calls to actors and workflows that this process has refused so far because of overload. */
-  readonly refusedCalls: number;
-  /** Steps that were aborted so far because their shard was lost or closed. */
-  readonly abortedSteps: number;
-  /** The total number of shards that were lent to nodes with spare capacity. */
-  readonly lentShards: number;
-  /** Tells and due timers that are being delivered or are waiting for a retry. */
-  readonly deliveries: number;
   /** How many shards this process has. */
   readonly shardCount: number;
-  /** The number of shards whose move has waited a minute or more for running steps. */
-  readonly stuckShards: number;
-  /** The worst event loop lag of the last one to two minutes. Without a node, the first read starts measuring. */
-  readonly eventLoopDelayMs: number;
   readonly kinds: readonly KindView[];
   readonly projections: readonly ProjectionView[];
-  readonly troubles: TroubleFigures;
   /** The queues that run on this node. Each queue runs on only one node, so metrics can be summed across nodes. */
   queues(): Promise<readonly QueueView[]>;
   /** Reads one queue on any node like `entities.queue`, and adds its hosted limits and the counts of its groups. */
   queue(kind: string, options?: GroupOptions): Promise<QueueDetails>;
-  /** A limited number of the schedules of each kind that this process hosts. */
-  schedules(): Promise<readonly ScheduleTimes[]>;
   /** Set in a view from `forRequest`, if the store is shared. */
   readonly request: RequestScope | undefined;
   /**

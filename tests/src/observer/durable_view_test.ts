@@ -208,8 +208,8 @@ Deno.test("metrics have the length and the oldest age of a queue, also before it
       'cinema_queue_running_workflows{kind="order"} 1',
       'cinema_queue_idle_workflows{kind="order"} 0',
       'cinema_queue_waiting_workflows{kind="order"} 2',
-      `cinema_queue_oldest_age_seconds{kind="order"} ${seconds}`,
       'cinema_queue_overrides{kind="order"} 0',
+      `cinema_queue_oldest_age_seconds{kind="order"} ${seconds}`,
     ]);
   }
 });

@@ -62,9 +62,9 @@ Deno.test("/metrics has each member and durable series once, with escaped label 
   await assertLines(page, [
     'cinema_cluster_members{status="up"} 2',
     'cinema_cluster_members{status="down"} 0',
-    'cinema_durable_actors{kind="counter"} 2',
     "cinema_durable_turns_total 2",
     'cinema_durable_troubles_total{event="not-stored"} 0',
+    'cinema_durable_actors{kind="counter"} 2',
     String.raw`cinema_projection_lag_seconds{projection="a\"\\\nb"} 0`,
   ]);
 });

@@ -395,10 +395,10 @@ Deno.test("only non-additive metrics are gauges", () => {
   using _telemetry = startTelemetry();
   assertEquals([...otel.types].filter(([, type]) => type === "gauge").map(([name]) => name), [
     "cinema.cluster.probe.round_trip",
+    "cinema.event_loop.lag.max",
     "cinema.queue.oldest_age",
     "cinema.schedule.last_run",
     "cinema.schedule.next_run",
-    "cinema.event_loop.lag.max",
     "cinema.durable.failing_workflow_age",
     "cinema.durable.failing_delivery_age",
     "cinema.durable.unserved_kinds",

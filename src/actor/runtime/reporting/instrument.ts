@@ -111,9 +111,9 @@ export interface DurableCounts {
   readonly abortedSteps: number;
   /** Shards that were lent so far to nodes with a free permit. */
   readonly lentShards: number;
-  /** Shards that cannot move because of running steps. */
+  /** The number of shards whose move has waited a minute or more for running steps. */
   readonly stuckShards: number;
-  /** The longest recent delay of a timer. */
+  /** The worst event loop lag of the last one to two minutes. Without a node, the first read starts measuring. */
   readonly eventLoopDelayMs: number;
   /** The kinds that this process hosts, each with its number of actors in memory and its counts of workflows. */
   readonly kinds: Iterable<KindCounts>;
@@ -129,12 +129,16 @@ export interface DurableCounts {
 /** A hosted kind, as far as metrics need it. Only a kind of workflow has the counts after `loaded`. */
 export interface KindCounts {
   readonly name: string;
+  /** The number of the kind's actors that are loaded in memory. */
   readonly loaded: number;
   readonly held: number | undefined;
+  /** The number of workflows that have started and not ended, including the held ones. */
   readonly unfinished?: number;
+  /** How many unfinished workflows only wait for a `maxSteps` permit or a retry, excluding stored backoffs. */
   readonly waiting?: number;
+  /** How many waiting, held or paused workflows were evicted from memory because of a backlog. */
   readonly parked?: number;
-  /** The number of ended workflows, by cause. */
+  /** How many workflows have ended in this process, by cause. */
   readonly ended?: Readonly<Record<string, number>>;
 }
 
