@@ -21,6 +21,9 @@ declare module "@cinema/cinema/remote" {
 declare module "@cinema/cinema/cluster" {
   export * from "#source/cluster/mod.ts";
 }
+declare module "@cinema/cinema/keyed" {
+  export * from "#source/src/entities/keyed/mod.ts";
+}
 declare module "@cinema/cinema/durable" {
   export * from "#source/src/durable/mod.ts";
 }

@@ -4,15 +4,11 @@
  * @module
  */
 
-import type { SendOptions } from "../actor/addr.ts";
-import { CinemaError } from "../actor/errors/errors.ts";
 import { checkNumber } from "../base/options/check_number.ts";
 import { boundToContext } from "../base/platform/async_context.ts";
 import { refuseUnknown } from "../base/options/check_options.ts";
-import { ENTITIES_CLOSED } from "../actor/runtime/reporting/disposal.ts";
 import { waitAtMost } from "../base/waiting/delay.ts";
 import { ignore } from "../base/waiting/ignore.ts";
-import type { AnyMessage } from "../actor/message.ts";
 import { type ActorSystem, runtimeOf } from "../actor/system.ts";
 import type { AnyDurable } from "../durable/actor/durable_actor.ts";
 import { HostedKind, type HostOptions } from "../durable/actor/hosted_kind.ts";
@@ -24,52 +20,46 @@ import { KNOWN_OPTIONS } from "../keyed/known_options.ts";
 import { PAGE_ROWS } from "../keyed/limits.ts";
 import { FeedSubscriptions } from "../durable/feed/feed_subscriptions.ts";
 import type { Push } from "../durable/feed/protocol.ts";
-import { BuiltIns } from "../durable/shard/built_ins.ts";
-import { CloseDeadline } from "../keyed/close_deadline.ts";
-import { EventLoop } from "../keyed/event_loop.ts";
-import type { EntityRouter } from "../durable/shard/entity_router.ts";
-import type { RunningKey } from "../keyed/router.ts";
-import { loadedKeys } from "../keyed/actors/loaded_keys.ts";
-import { type AnyActor, InMemoryKind, type InMemoryOptions } from "../keyed/actors/in_memory_kind.ts";
+import { BuiltIns, type FindBuiltIn } from "../durable/shard/built_ins.ts";
+import { type EntityRouter, withoutStore } from "../durable/shard/entity_router.ts";
+import { InMemoryKind } from "../keyed/actors/in_memory_kind.ts";
 import { LoadPacer } from "../durable/memory/load_pacer.ts";
-import { LocalRouter } from "../durable/shard/local_router.ts";
+import { LocalStoreRouter } from "../durable/shard/local_router.ts";
 import type { Projection, ProjectionSpec } from "../durable/projection/projection.ts";
 import { ProjectionGaps } from "../durable/projection/projection_gaps.ts";
 import { SuspectLog } from "../durable/crashes/suspect_log.ts";
 import { WorkCounts } from "../durable/shard/work_counts.ts";
+import type * as Leases from "../durable/ownership/leased_router.ts";
 import { forwardersOf } from "../durable/inbox/forwarder.ts";
 import { IndexQuery, type ListedActor } from "../durable/index/query.ts";
 import type { IndexRange } from "../durable/index/range.ts";
-import { configureQueue } from "../workflow/queue/client.ts";
-import { QUEUES } from "../workflow/queue/queue_actor.ts";
 import { troublesOf } from "../durable/repair/deliveries.ts";
 import type { Trouble } from "../durable/repair/inspector.ts";
-import { SCHEDULES } from "../workflow/schedule/scheduler.ts";
-import { type LeasedContext, LeasedRouter } from "../durable/ownership/leased_router.ts";
 import type { EntityNode } from "../sharding/protocol/peers.ts";
 import { Relay } from "../durable/relay.ts";
-import { ShardedRouter } from "../sharding/sharded_router.ts";
 import { backendOf, type Store, type StoredProjection } from "../store/store.ts";
-import { UNKNOWN_VERSION } from "../store/turn.ts";
+import { OUTPUT_KIND, SCHEDULE_KIND, UNKNOWN_VERSION } from "../store/turn.ts";
 import { entityIdOf, keyOf } from "../keyed/entity_id.ts";
-import { markSubclassesStale } from "../keyed/value/rejections.ts";
-import { codeAndOptions } from "../workflow/api/declare.ts";
+import { codeAndOptions } from "../workflow/api/host_arguments.ts";
 import { describeWithCauses } from "../durable/repair/causes.ts";
-import type { WorkflowOptions } from "../workflow/api/kind.ts";
 import type { CallQueues } from "../workflow/client/call_queues.ts";
-import { WorkflowList } from "../workflow/index/list.ts";
-import { OUTPUTS } from "../workflow/output/actor.ts";
-import { warnOfUnorderedVersions } from "../workflow/history/versions.ts";
-import { HostedWorkflowKind } from "../workflow/run/hosted_workflow_kind.ts";
+import type { ListedWorkflow, ListOptions, WorkflowList } from "../workflow/index/list.ts";
 import { workflowsIn } from "../workflow/run/workflows_in.ts";
 import { WorkflowProcess } from "../workflow/steps/process.ts";
-import { closeInStages, type ShutdownOptions } from "./keyed/closing.ts";
 import { EntitiesView, type Hosted } from "./inspection/entities_view.ts";
 import { featuresOf } from "./features.ts";
-import { durableStoresOf } from "./inspection/inspection.ts";
 import { CACHE_LENGTH } from "./limits.ts";
-import { EventReporter } from "./keyed/reporter.ts";
-import { findRunning, listRunning } from "./keyed/running.ts";
+import { KeyedCore, type KeysOptions } from "./keyed/core.ts";
+import { engineOf, type WorkflowEngine, workflowEngine } from "../workflow/carried_engine.ts";
+import type { EngineHost } from "../workflow/engine.ts";
+import { finishWork } from "./finish_work.ts";
+import { QUEUE_KIND } from "../workflow/queue/messages.ts";
+import { INBOX_KIND } from "../store/inbox.ts";
+import type { KeyRange } from "../keyed/key_range.ts";
+import { OnDemand } from "../base/waiting/on_demand.ts";
+import { storeTime } from "../store/store_time.ts";
+import type { QueueControls } from "../workflow/queue/queue_controls.ts";
+import type { Routes } from "../keyed/routes.ts";
 
 /** Options for {@linkcode Entities.open} with a system. */
 export interface EntitiesOptions {
@@ -105,46 +95,20 @@ export interface EntitiesOptions {
   readonly cacheSize?: number | undefined;
 }
 
-/** Options for {@linkcode Entities.keys} and {@linkcode Entities.running}. */
-export interface KeysOptions {
-  /**
-   * Lists only keys that begin with this string.
-   *
-   * @default {""}
-   */
-  readonly prefix?: string;
-  /**
-   * Lists only keys after this one in code point order, such as the last key of the previous page.
-   *
-   * @default {from the first key}
-   */
-  readonly after?: string | undefined;
-  /**
-   * The maximum number of keys.
-   *
-   * @default {Infinity}
-   */
-  readonly limit?: number;
-}
-
 /** The arguments of {@linkcode Entities.project}. */
 export interface ProjectionArgs extends Pick<ProjectionSpec, "name" | "into"> {
   readonly kind: Kind;
   readonly state: abstract new (...args: never) => object;
 }
 
-/**
- * Runs kinds on one system, store and node. The methods that mirror {@linkcode Entities} are documented there. The
- * caller may be another copy of this library, so any logic that depends on class identity belongs here.
- */
-export class EntitiesCore {
-  readonly system: ActorSystem;
+/** Sharding by leases, which only a program with a shared store needs. */
+const leases: OnDemand<typeof Leases> = new OnDemand(() => import("../durable/ownership/leased_router.ts"));
+
+/** Adds durable actors and workflows, on one store. */
+export class EntitiesCore extends KeyedCore implements EngineHost {
+  declare readonly hosted: Map<string, Hosted>;
+  declare home: EntityRouter;
   readonly store: Store | undefined;
-  readonly node: EntityNode | undefined;
-  /** Whether other nodes may host kinds that this process does not. */
-  readonly isClustered: boolean;
-  /** The kinds that this process hosts. */
-  readonly hosted: Map<string, Hosted> = new Map();
   readonly projections: Map<string, Projection> = new Map();
   readonly workload: LoadShedder = new LoadShedder();
   readonly counts: WorkCounts = new WorkCounts();
@@ -152,20 +116,12 @@ export class EntitiesCore {
   readonly pacing: Set<CallQueues> = new Set();
   readonly relay: Relay = new Relay();
   readonly view: EntitiesView = new EntitiesView(this);
-  readonly eventLoop: EventLoop;
-  readonly reporter: EventReporter;
+  readonly workflowProcess: WorkflowProcess;
   readonly feeds: FeedSubscriptions;
   readonly builtIns: BuiltIns;
-  readonly deadline: CloseDeadline;
   /** The writes that record each hosted kind's code version in the store. */
   readonly recordings: Promise<void>[] = [];
-  /** Locates and runs the actors. It is set by `open`. Other copies of the library read it under the name `home`. */
-  home!: EntityRouter;
-  /** How far the program's ordinary actors have got in the first stage of `close`. */
-  ownActors: "finishing" | "finished" | "unfinished" = "finished";
-  readonly #context: LeasedContext;
-  readonly #workflowProcess: WorkflowProcess;
-  #closing: Promise<void> | undefined;
+  readonly #context: Leases.LeasedContext;
   /**
    * Set once `close` has stopped waiting for steps. Until then, built-in kinds can still be hosted, because a running
    * step may need one.
@@ -174,22 +130,20 @@ export class EntitiesCore {
   #hasLostStore = false;
 
   private constructor(system: ActorSystem, { node, store, cacheSize = CACHE_LENGTH }: EntitiesOptions) {
+    super(system, node);
     const rowBudget = new RowBudget(checkNumber("cacheSize", cacheSize, { orInfinity: true }));
-    // A hot reload may have replaced the program's classes since earlier entities were opened, so the subclasses that
-    // were recorded then may be outdated.
-    markSubclassesStale();
-    this.system = system;
     this.store = store;
-    this.node = node;
-    this.deadline = new CloseDeadline(system.clock);
-    this.eventLoop = new EventLoop(system.clock);
-    this.#workflowProcess = new WorkflowProcess(this.eventLoop);
-    this.isClustered = node !== undefined;
-    const { isClustered, hosted, emit } = this;
-    this.feeds = new FeedSubscriptions({ system, isClustered, hosted, emit, home: () => this.home });
-    const probe = runtimeOf(system).instrument?.durable(this.view);
-    this.reporter = new EventReporter(system, probe, () => this.home.name);
-    const builtIns = [OUTPUTS, QUEUES, SCHEDULES, forwardersOf(() => this.home.shards)];
+    this.workflowProcess = new WorkflowProcess(this.eventLoop);
+    const { isClustered, hosted } = this;
+    const shared = this.sharedContext();
+    this.feeds = new FeedSubscriptions({ system, isClustered, hosted, emit: shared.emit, home: () => this.home });
+    const probe = this.reporter.probe = runtimeOf(system).instrument?.durable(this.view);
+    this.reporter.storeName = () => this.home.name;
+    const builtIns = new Map<string, FindBuiltIn>();
+    for (const name of [OUTPUT_KIND, QUEUE_KIND, SCHEDULE_KIND]) {
+      builtIns.set(name, () => this.withEngine(({ BUILT_INS }) => BUILT_INS[name]!));
+    }
+    builtIns.set(INBOX_KIND, () => forwardersOf(() => this.home.shards));
     this.builtIns = new BuiltIns(builtIns, (name) => hosted.has(name), (kind) => {
       if (this.#hasStoppedSteps) return;
       const hosting = kind.host(this.#context);
@@ -197,16 +151,12 @@ export class EntitiesCore {
       this.home.host(hosting);
     });
     this.#context = {
-      system,
-      clock: system.clock,
-      emit,
+      ...shared,
       probe,
       messageVersion: (kind) => this.#messageVersion(kind),
       workload: this.workload,
       counts: this.counts,
       loads: new LoadPacer(runtimeOf(system).scheduler),
-      eventLoop: this.eventLoop,
-      deadline: this.deadline,
       rowBudget,
       suspectLog: new SuspectLog(system.clock),
       builtIns: this.builtIns,
@@ -219,19 +169,13 @@ export class EntitiesCore {
         pushed: (push) => this.feeds.publisher.receive(push as Push),
         nodesChanged: () => this.feeds.nodesChanged(),
       },
-      showOwners: (read) => durableStoresOf(system).addSharded(read),
     };
   }
 
-  static async open(system: ActorSystem, options: EntitiesOptions): Promise<EntitiesCore> {
+  static override async open(system: ActorSystem, options: EntitiesOptions): Promise<EntitiesCore> {
     const core = new EntitiesCore(system, options);
-    core.home = await openRouter(core.#context, options);
+    core.home = await core.#openRouter(options);
     return core;
-  }
-
-  /** Whether `close` was called. */
-  get isClosing(): boolean {
-    return this.#closing !== undefined;
   }
 
   /** Whether `close` was called, or the store is permanently lost. */
@@ -239,10 +183,8 @@ export class EntitiesCore {
     return this.isClosing || this.#hasLostStore;
   }
 
-  /** Reports an event. */
-  readonly emit = (event: DurableEvent): void => {
+  override emit(event: DurableEvent): void {
     if (event.kind === "committed") this.view.committed(event.turns);
-    if (event.kind === "committed" || event.kind === "shard-given-up") this.deadline.progressed();
     if ("error" in event) this.eventLoop.explain(event.error);
     if (event.kind === "closed") {
       this.#hasLostStore = true;
@@ -251,37 +193,28 @@ export class EntitiesCore {
       this.feeds.fail(event.error);
     }
     this.view.troubles.recordEvent(event);
-    this.reporter.emit(event);
-  };
+    super.emit(event);
+  }
 
-  /** Whether a kind is hosted here, or may be on another node. */
-  reaches(kind: string): boolean {
-    return this.isClustered || this.hosted.has(kind);
+  /** Calls `use` with the workflow engine: at once if it is loaded, or else when it is. */
+  withEngine<R>(use: (engine: WorkflowEngine) => R): R | Promise<Awaited<R>> {
+    const { loaded } = workflowEngine;
+    return loaded === undefined ? workflowEngine.load(this.system.clock).then(use) as Promise<Awaited<R>> : use(loaded);
   }
 
   host(kind: Kind, first?: unknown, second?: unknown): void {
     this.checkOpen("host a kind");
     const [code, options] = codeAndOptions(kind, first, second);
     const { name } = kind;
-    if (this.hosted.has(name)) throw hostedTwiceError(name);
+    this.checkNotHosted(name);
     if (!this.home.isStored) {
       const remedy = "open the entities with a store, or use hostInMemory() for ordinary actors";
       throw new TypeError(`Cannot host "${name}" without a store, because its state would be lost: ${remedy}`);
     }
     // The overloads of `Entities.host` have checked the types.
     const hosting = isWorkflow(kind)
-      ? new HostedWorkflowKind(
-        name,
-        code as never,
-        options as WorkflowOptions<unknown, unknown, AnyMessage>,
-        this.#workflowProcess,
-      )
+      ? engineOf(kind).prepareKind(this, name, code, options)
       : new HostedKind(name, code as () => AnyDurable, options as HostOptions);
-    const limits = hosting instanceof HostedKind ? undefined : hosting.admission.limits;
-    if (limits !== undefined) {
-      this.builtIns.need(QUEUES);
-      configureQueue(this.home, name, limits);
-    }
     this.hosted.set(name, hosting);
     if (hosting instanceof HostedKind) {
       // Record the code version now, even if it never loads an actor, because the recorded versions determine which
@@ -290,21 +223,14 @@ export class EntitiesCore {
         ignore("The first load retries, and reports"),
       );
       this.recordings.push(recorded);
-    } else if (this.isClustered && hosting.codes.mayLoseRank) warnOfUnorderedVersions(name);
+    }
     this.home.host(hosting);
-  }
-
-  hostInMemory(kind: Kind, make: (key: string) => AnyActor, options: InMemoryOptions<AnyMessage>): void {
-    this.checkOpen("host a kind");
-    if (this.hosted.has(kind.name)) throw hostedTwiceError(kind.name);
-    const hosting = new InMemoryKind(kind.name, make, options);
-    this.hosted.set(kind.name, hosting);
-    this.home.hostInMemory(hosting);
   }
 
   /** Hosts the built-in kind that stores workflow output, if this process hosts `kind`. */
   needOutputs(kind: string): void {
-    if (this.hosted.has(kind)) this.builtIns.need(OUTPUTS);
+    const hosting = this.hosted.get(kind);
+    if (hosting !== undefined) this.builtIns.need(engineOf(hosting).BUILT_INS[OUTPUT_KIND]!);
   }
 
   /** Hosts the built-in kind that runs schedules. Throws if `kind` cannot be scheduled. */
@@ -314,33 +240,21 @@ export class EntitiesCore {
       throw new TypeError(`Cannot schedule "${kind.name}": a schedule needs a kind of workflow, and a store`);
     }
     if (!this.reaches(kind.name)) throw new TypeError(`Cannot schedule "${kind.name}": host it first`);
-    this.builtIns.need(SCHEDULES);
+    this.builtIns.need(engineOf(kind).BUILT_INS[SCHEDULE_KIND]!);
   }
 
-  async *keys(kind: Kind, options: KeysOptions): AsyncIterableIterator<string> {
-    const { prefix = "", limit = Infinity } = options;
-    if (!(limit >= 0)) throw new RangeError(`Cannot list ${limit} keys: the limit must be a number >= 0`);
-    let { after } = options;
-    if (this.home.inMemoryActors(kind.name) !== undefined) {
-      const shards = () => this.home.inMemoryActors(kind.name) ?? [];
-      return yield* loadedKeys(shards, { prefix, after, limit }, this.system.clock);
-    }
+  protected override async *keysIn(kind: string, range: KeyRange): AsyncIterableIterator<string> {
+    if (this.home.inMemoryActors(kind) !== undefined) return yield* super.keysIn(kind, range);
+    const { prefix, limit } = range;
+    let { after } = range;
     for (let left = limit; left > 0;) {
       const pageLimit = Math.min(left, PAGE_ROWS);
-      const page = await this.home.keys(kind.name, { prefix, after, limit: pageLimit });
+      const page = await this.home.keys(kind, { prefix, after, limit: pageLimit });
       yield* page;
       if (page.length < pageLimit) return;
       after = page.at(-1);
       left -= page.length;
     }
-  }
-
-  running(kind: Kind, options: KeysOptions & SendOptions): AsyncIterableIterator<RunningKey> {
-    return listRunning(this, kind, options);
-  }
-
-  locate(kind: Kind, key: string, options: SendOptions): Promise<RunningKey | undefined> {
-    return findRunning(this, kind, key, options);
   }
 
   async *schedules(kind: Kind, options: KeysOptions): AsyncIterableIterator<string> {
@@ -350,10 +264,16 @@ export class EntitiesCore {
       prefix: entityIdOf(kind.name, prefix),
       after: after === undefined ? after : entityIdOf(kind.name, after),
     };
-    for await (const key of this.keys(SCHEDULES, { ...options, ...range })) yield keyOf(key);
+    for await (const key of this.keys({ name: SCHEDULE_KIND }, { ...options, ...range })) yield keyOf(key);
   }
 
-  listOf(kind: Kind): WorkflowList {
+  /** Runs an operator's call on a queue. */
+  async onQueue<R>(call: (controls: QueueControls) => Promise<R>, routes?: Routes): Promise<R> {
+    return await this.withEngine(({ QueueControls }) => call(new QueueControls(this, routes)));
+  }
+
+  /** Checks that a kind's workflows can be listed, and returns its name. */
+  checkListable(kind: Kind): string {
     const name = checkKindName(kind?.name);
     const hosted = this.hosted.get(name);
     if (hosted instanceof HostedKind || hosted instanceof InMemoryKind) {
@@ -361,11 +281,21 @@ export class EntitiesCore {
         `Cannot list "${name}", which is a kind of actors, not of workflows: use keys(), or pass an index`,
       );
     }
+    return name;
+  }
+
+  async listOf(kind: Kind): Promise<WorkflowList> {
+    const name = this.checkListable(kind);
+    const { WorkflowList } = await workflowEngine.load(this.system.clock);
     return new WorkflowList(name, this.system.clock, () => {
       this.checkOpen("list workflows");
       if (this.home.store !== undefined) return this.home.store;
       throw new TypeError(`Cannot list "${name}" without a store: open the entities with one`);
     });
+  }
+
+  async *listWorkflows(kind: Kind, options: ListOptions): AsyncIterableIterator<ListedWorkflow> {
+    yield* (await this.listOf(kind)).list(options);
   }
 
   async *listActors(kind: Kind, range: IndexRange): AsyncIterableIterator<ListedActor> {
@@ -415,7 +345,7 @@ export class EntitiesCore {
       name,
       kind: kind.name,
       into: (events, context) => slices.wait(name)?.then(() => consume(events, context)) ?? consume(events, context),
-      start: new ProjectionGaps(this.home.store!, name, hosted, this.emit),
+      start: new ProjectionGaps(this.home.store!, name, hosted, this.#context.emit),
       closed: () => this.projections.delete(name),
     });
     this.projections.set(name, projection);
@@ -444,32 +374,45 @@ export class EntitiesCore {
     }
   }
 
-  checkOpen(action: string): void {
-    if (this.isClosing && this.ownActors !== "finishing") throw new CinemaError(`Cannot ${action}: ${ENTITIES_CLOSED}`);
-  }
-
-  close(options: ShutdownOptions): Promise<void> {
-    return this.#closing ??= closeInStages(this, options);
-  }
-
   /** Waits for the running steps of workflows, and starts no new steps. */
   async drainSteps(timeoutMs: number): Promise<void> {
-    this.#workflowProcess.isDraining = true;
+    this.workflowProcess.isDraining = true;
     const kinds = this.home.shards.flatMap((shard) => [...workflowsIn(shard).values()]);
     await waitAtMost(this.system.clock, timeoutMs, Promise.all(kinds.map((workflows) => workflows.drain())));
   }
 
-  /** Marks the end of the grace period for steps. The shards abort any steps that are still running. */
-  stopSteps(): void {
-    this.#workflowProcess.isClosedAtOnce = !this.#workflowProcess.isDraining;
+  override async closeActors(workMs: number | undefined): Promise<void> {
+    const { home, deadline, workflowProcess } = this;
+    if (workMs !== undefined) await finishWork(this, workMs);
+    // Send the large workflow calls that are still queued. They were made before the close, so the shards must get them
+    // before they stop accepting messages.
+    if (this.pacing.size > 0) await Promise.all([...this.pacing].map((queues) => queues.sendLarge()));
+    // The grace period for steps is over. The shards abort any that are still running.
+    workflowProcess.isClosedAtOnce = !workflowProcess.isDraining;
     this.#hasStoppedSteps = true;
-  }
-
-  /** Closes the event stream, and stops reporting metrics. */
-  stopReporting(): void {
+    await home.close();
+    const recorded = Promise.all(this.recordings);
+    await (home.isShared ? deadline.waitFor(recorded, { what: "the store" }) : recorded);
     this.reporter.events.close();
     this.view.hide();
     this.#context.probe?.closed();
+  }
+
+  async #openRouter({ store, node, takeOver = true }: EntitiesOptions): Promise<EntityRouter> {
+    const context = this.#context;
+    const { clock } = context;
+    if (store === undefined) {
+      return withoutStore(await this.openInMemory(context), node === undefined ? storeTime(clock) : () => clock.now());
+    }
+    const { name, exclusive, shared } = backendOf(store);
+    if (node === undefined && exclusive !== undefined) return await LocalStoreRouter.open(context, exclusive, takeOver);
+    const backend = shared?.(clock);
+    if (backend !== undefined) {
+      const { LeasedRouter } = leases.loaded ?? await leases.load(clock);
+      return await LeasedRouter.join(context, backend, { node, takeOver });
+    }
+    const remedy = "use a PostgresStore, or omit the node";
+    throw new TypeError(`Cannot share ${name} with other nodes, because each would have its own data: ${remedy}`);
   }
 
   /**
@@ -479,25 +422,4 @@ export class EntitiesCore {
     const hosting = this.hosted.get(kind);
     return hosting instanceof HostedKind ? hosting.messages.version : UNKNOWN_VERSION;
   }
-}
-
-function hostedTwiceError(kind: string): TypeError {
-  return new TypeError(
-    `Cannot host "${kind}" twice. If hot reload has run this code again, host the kind in the module that calls ` +
-      "Entities.open(pathOrUrl), and do not keep the entities on globalThis",
-  );
-}
-
-async function openRouter(context: LeasedContext, options: EntitiesOptions): Promise<EntityRouter> {
-  const { store, node, takeOver = true } = options;
-  if (store === undefined) {
-    return await (node === undefined ? LocalRouter.open(context) : ShardedRouter.open(context, node));
-  }
-  const { name, exclusive, shared } = backendOf(store);
-  if (node === undefined && exclusive !== undefined) return await LocalRouter.open(context, exclusive, takeOver);
-  const backend = shared?.(context.clock);
-  if (backend !== undefined) return await LeasedRouter.join(context, backend, { node, takeOver });
-  throw new TypeError(
-    `Cannot share ${name} with other nodes, because each would have its own data: use a PostgresStore, or omit the node`,
-  );
 }

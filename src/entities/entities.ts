@@ -4,38 +4,32 @@
  * @module
  */
 
-import type { Handlers, Spawnable } from "../actor/actor.ts";
 import type { SendOptions } from "../actor/addr.ts";
-import { checkNumber } from "../base/options/check_number.ts";
 import type { AnyMessage } from "../actor/message.ts";
 import type { ActorSystem } from "../actor/system.ts";
 import { refuseMisplaced, refuseUnknown } from "../base/options/check_options.ts";
 import type { DurableHandlers, EventOf } from "../durable/actor/durable_actor.ts";
 import type { HostOptions } from "../durable/actor/hosted_kind.ts";
 import type { IndexOptions } from "../durable/actor/state/declared_index.ts";
-import type { DurableEvent } from "../keyed/events.ts";
 import { checkKey, type Entity, isWorkflow, type Kind, type Workflow } from "../keyed/kind.ts";
-import { EntitiesCore, type EntitiesOptions, type KeysOptions } from "./core.ts";
+import { EntitiesCore, type EntitiesOptions } from "./core.ts";
+import type { KeysOptions } from "./keyed/core.ts";
 import { setInternals } from "./internals.ts";
 import { type CoreRoutes, fixedRoutes } from "./routes.ts";
 import { setFeeds } from "../durable/feed/feed_subscriptions.ts";
 import { type Followed, type FollowOptions, followStream } from "../durable/feed/stream.ts";
 import { type Published, publishedStream } from "../durable/feed/published.ts";
-import { type AtOptions, EntityAddress, type EntityRef, REQUEST_HASH } from "../keyed/entity_ref.ts";
-import type { InMemoryOptions, Movable } from "../keyed/actors/in_memory_kind.ts";
-import type { RunningKey } from "../keyed/router.ts";
+import type { AtOptions, EntityRef } from "../keyed/entity_ref.ts";
 import type { Projection, ProjectionContext, ProjectionSpec, ToldOf } from "../durable/projection/projection.ts";
 import { isIndexRange, type ListedActor } from "../durable/index/query.ts";
 import type { IndexRange } from "../durable/index/range.ts";
-import { QueueControls } from "../workflow/queue/queue_controls.ts";
+import type { QueueControls } from "../workflow/queue/queue_controls.ts";
 import type { OpenOptions } from "./opening/parts.ts";
-import type { ReplicaNode } from "./opening/replica_node.ts";
 import type { QueueOverrides, QueueStatus } from "../workflow/queue/options.ts";
 import type { OpenCore } from "./reload/generation.ts";
 import { openReplaceable } from "./reload/open.ts";
 import { inspect } from "../durable/repair/inspect.ts";
 import type { Inspector, Trouble } from "../durable/repair/inspector.ts";
-import { scheduleRef } from "../workflow/schedule/ref.ts";
 import type { Schedule } from "../workflow/schedule/schedule.ts";
 import type { Store, StoredProjection } from "../store/store.ts";
 import { entityIdOf } from "../keyed/entity_id.ts";
@@ -43,28 +37,10 @@ import type { WorkflowCode } from "../workflow/api/code.ts";
 import type { WorkflowWithCode } from "../workflow/api/declare.ts";
 import type { WorkflowOptions, WorkflowRef } from "../workflow/api/kind.ts";
 import { WorkflowClient } from "../workflow/client/client.ts";
-import { ONLY_IF, type RepairCondition } from "../workflow/index/condition.ts";
-import { workflowRef } from "../workflow/client/ref.ts";
 import type { CountOptions, ListedWorkflow, ListOptions } from "../workflow/index/list.ts";
 import { KNOWN_OPTIONS } from "../keyed/known_options.ts";
-
-/** Options for {@linkcode Entities.close}. */
-export interface CloseOptions {
-  /**
-   * The grace period for running steps and async handlers, in milliseconds. No new steps start during it. Steps that
-   * exceed it are aborted, and run again in the next process.
-   *
-   * The system's ordinary actors finish their work first, in up to half of this time, or 5 s if the option is omitted.
-   * With `Infinity`, they get 5 s, and more while their mailboxes shrink. In-memory actors by key get the rest of this
-   * time to stop and save, or 10 s if the option is omitted and you passed your own system.
-   *
-   * Stored tells and timers whose async handlers have not started by then are also left to the next process. If you
-   * passed your own `ActorSystem` to `open` and omit this option, those already in a mailbox are handled first.
-   *
-   * @default {10_000, or 0 if you passed your own system to `open`}
-   */
-  readonly timeout?: number | undefined;
-}
+import { engineOf } from "../workflow/carried_engine.ts";
+import { Entities as KeyedEntities } from "./keyed/entities.ts";
 
 /**
  * Marks the actors that `host` accepts: subclasses of {@linkcode DurableActor}.
@@ -122,12 +98,13 @@ export type HostArgs<K extends Kind, S = object> = Kind extends Required<K>
  * assertEquals(await ask(entities.at(Counters, "visits")).add(), 1);
  * ```
  */
-export class Entities implements AsyncDisposable {
+export class Entities extends KeyedEntities {
   readonly #routes: CoreRoutes;
   readonly #workflows: WorkflowClient;
 
   /** @ignore */
   private constructor(routes: CoreRoutes) {
+    super(routes);
     const { feeds, own: { system: { clock } } } = this.#routes = routes;
     const needOutputs = (kind: string): void => routes.core.needOutputs(kind);
     const outputs = { feeds, clock, home: () => routes.actors, needOutputs };
@@ -157,7 +134,7 @@ export class Entities implements AsyncDisposable {
    * await using entities = await Entities.open("data/app.db"); // or "postgres://user:password@host/database"
    * ```
    */
-  static open(where: string | URL, options?: OpenOptions): Promise<Entities>;
+  static override open(where: string | URL, options?: OpenOptions): Promise<Entities>;
   /**
    * Starts the runtime with its own `ActorSystem` and an in-memory store. All data is lost on `close()`.
    *
@@ -168,7 +145,7 @@ export class Entities implements AsyncDisposable {
    * await using entities = await Entities.open();
    * ```
    */
-  static open(): Promise<Entities>;
+  static override open(): Promise<Entities>;
   /**
    * Starts the runtime on an existing `ActorSystem` and store, which you must close yourself. Without `options.store`,
    * only in-memory actors can be hosted.
@@ -201,8 +178,8 @@ export class Entities implements AsyncDisposable {
    * await using entities = await Entities.open(system, { store: new MemoryStore() });
    * ```
    */
-  static open(system: ActorSystem, options?: EntitiesOptions): Promise<Entities>;
-  static async open(...given: [unknown?, (EntitiesOptions & OpenOptions)?]): Promise<Entities> {
+  static override open(system: ActorSystem, options?: EntitiesOptions): Promise<Entities>;
+  static override async open(...given: [unknown?, (EntitiesOptions & OpenOptions)?]): Promise<Entities> {
     const [first, options = {}] = given;
     const hasSystem = typeof first === "object" && first !== null && !(first instanceof URL);
     const openCore: OpenCore = async (system, on) => (await Entities.#openOn(system, on)).#routes.core;
@@ -222,29 +199,6 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * The system in which the actors run. Ordinary actors can be spawned in it too.
-   *
-   * @example
-   * ```ts
-   * import { ask, MethodActor } from "@cinema/cinema";
-   * import { Entities } from "@cinema/cinema/durable";
-   * import { assertEquals } from "@std/assert";
-   *
-   * class Greeter extends MethodActor {
-   *   greet(): string {
-   *     return "Hello";
-   *   }
-   * }
-   *
-   * await using entities = await Entities.open();
-   * assertEquals(await ask(entities.system.spawn(() => new Greeter())).greet(), "Hello");
-   * ```
-   */
-  get system(): ActorSystem {
-    return this.#routes.lasting.system;
-  }
-
-  /**
    * The store, for backups, exports and compaction. If `open` created the store, `close` closes it.
    *
    * @example
@@ -257,40 +211,6 @@ export class Entities implements AsyncDisposable {
    */
   get store(): Store | undefined {
     return this.#routes.lasting.store;
-  }
-
-  /**
-   * This process's cluster node, or `undefined` if `open` received neither a PostgreSQL URL nor a `node`.
-   *
-   * @example
-   * ```ts
-   * import { Entities } from "@cinema/cinema/durable";
-   * import { assertEquals } from "@std/assert";
-   *
-   * await using entities = await Entities.open();
-   * const replicas = entities.node?.members.length ?? 1; // only a postgres:// URL makes a node
-   * assertEquals(replicas, 1);
-   * ```
-   */
-  get node(): ReplicaNode | undefined {
-    return this.#routes.lasting.node as ReplicaNode | undefined;
-  }
-
-  /**
-   * A new stream of operational events, such as failed steps and held workflows. It ends when the entities are closed.
-   *
-   * @example
-   * ```ts
-   * import { Entities } from "@cinema/cinema/durable";
-   *
-   * await using entities = await Entities.open();
-   * const logged = entities.events.pipeTo(new WritableStream({ write: (event) => console.log(event) }));
-   * await entities.close();
-   * await logged;
-   * ```
-   */
-  get events(): ReadableStream<DurableEvent | { readonly kind: "missed"; readonly count: number }> {
-    return this.#routes.lasting.reporter.events.subscribe();
   }
 
   /**
@@ -393,62 +313,6 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Registers a kind of ordinary actor that is addressed by key, such as a cache, a rate limiter or a room. Nothing is
-   * stored: an actor loses its state when it is unloaded or its process ends. To keep the state, use
-   * {@linkcode Entities.host}.
-   *
-   * With a store, a node keeps a key until its actor has drained its mailbox, and a node that was suspended for longer
-   * than its lease delivers no more messages by key to its actors. In a cluster without a store, two actors of one key
-   * can overlap when a node joins or leaves. That includes the singletons of the option `always`. The option
-   * `exclusive` prevents overlaps, unless a node that still runs is declared down, or starts apart from the others.
-   *
-   * Messages may contain addresses, and replies may contain addresses and streams; see {@linkcode ReplicaNode.expose}.
-   * A message by key takes no stream: let the actor return `ctx.address`, and send the stream to that.
-   *
-   * @param kind The kind, from {@linkcode entity}.
-   * @param make Creates the actor for a key. With the option `handover`, its optional second parameter is the state.
-   * @param options The options of `spawn`, and the keys whose actors always run.
-   * @throws {TypeError} If the kind is already hosted.
-   * @throws {RangeError} If an option is out of range.
-   *
-   * @example
-   * ```ts
-   * import { ask, MethodActor } from "@cinema/cinema";
-   * import { Entities, entity } from "@cinema/cinema/durable";
-   * import { assertEquals } from "@std/assert";
-   *
-   * class Limiter extends MethodActor {
-   *   #left = 1;
-   *   take(): boolean {
-   *     return this.#left-- > 0;
-   *   }
-   * }
-   * const Limiters = entity<Limiter>("limiter");
-   *
-   * await using entities = await Entities.open();
-   * entities.hostInMemory(Limiters, () => new Limiter());
-   * const limiter = ask(entities.at(Limiters, "192.0.2.7"));
-   * assertEquals([await limiter.take(), await limiter.take()], [true, false]);
-   * ```
-   */
-  hostInMemory<M extends AnyMessage, O extends AnyMessage = never, F = never>(
-    kind: Entity<M> & { readonly "~own"?: (m: O) => O },
-    // This is a union, so that a test double which declares only the first form still compiles.
-    make:
-      | ((key: string) => Spawnable<M> & Handlers<M>)
-      // The state is inferred from `F`. A second parameter here would change the types of existing factories.
-      | (((key: string) => Spawnable<M> & Handlers<M>) & F)
-      | ([O] extends [never] ? never : NoInfer<(key: string) => Spawnable<O> & Handlers<O>>),
-    options: InMemoryOptions<
-      M,
-      F extends (...args: never) => infer A ? A : unknown,
-      [F] extends [never] ? unknown : F extends (...args: infer P) => unknown ? Movable<P[1]> : undefined
-    > = {},
-  ): void {
-    this.#routes.host(kind, (core) => core.hostInMemory(kind, make as never, options as never));
-  }
-
-  /**
    * Returns the address of a durable actor, without loading it. The actor is created by its first message.
    *
    * @param kind The kind, from {@linkcode entity}.
@@ -476,7 +340,7 @@ export class Entities implements AsyncDisposable {
    * assertEquals(await ask(visits).add(), 1);
    * ```
    */
-  at<M extends AnyMessage>(kind: Entity<M>, key: string, options?: AtOptions): EntityRef<M>;
+  override at<M extends AnyMessage>(kind: Entity<M>, key: string, options?: AtOptions): EntityRef<M>;
   /**
    * Returns a handle to a workflow, without starting it.
    *
@@ -498,22 +362,20 @@ export class Entities implements AsyncDisposable {
    * assertEquals(await entities.at(Orders, "17").result(), 900);
    * ```
    */
-  at<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, key: string, options?: AtOptions): WorkflowRef<I, R, M>;
-  at(kind: Kind, key: string, options?: AtOptions): unknown {
-    if (options !== undefined) refuseUnknown(KNOWN_OPTIONS.at, options);
-    const given: AtOptions & { [REQUEST_HASH]?: string; [ONLY_IF]?: RepairCondition } = options ?? {};
-    const { idempotencyKey, [REQUEST_HASH]: content, [ONLY_IF]: onlyIf } = given;
+  override at<I, R, M extends AnyMessage>(
+    kind: Workflow<I, R, M>,
+    key: string,
+    options?: AtOptions,
+  ): WorkflowRef<I, R, M>;
+  override at(kind: Kind, key: string, options?: AtOptions): unknown {
+    if (!isWorkflow(kind)) return super.at(kind, key, options);
+    this.checkAt(kind, options);
     const routes = this.#routes;
     const { name } = kind;
-    routes.addressed?.(kind);
-    if (idempotencyKey !== undefined) checkKey(idempotencyKey);
-    if (!isWorkflow(kind)) {
-      return EntityAddress.of(routes.actors, entityIdOf(name, checkKey(key)), idempotencyKey, content);
-    }
     if (!routes.core.reaches(name) && !routes.own.hosted.has(name) && !routes.expects(name)) {
       throw new TypeError(`Cannot reach "${name}": host it first`);
     }
-    return workflowRef(this.#workflows, name, checkKey(key), idempotencyKey, content, onlyIf);
+    return engineOf(kind).at(this.#workflows, name, checkKey(key), options);
   }
 
   /**
@@ -620,107 +482,6 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Lists the keys of a kind's actors that have a stored state, in code point order, without loading the actors. Keys
-   * are read in pages, so an actor that is created or deleted meanwhile may or may not appear.
-   *
-   * For an in-memory kind, it lists the actors that run in this process. A long listing lets other work run, and may
-   * skip the actors that end meanwhile, so finish it before you close the entities. For the whole cluster, use
-   * {@linkcode Entities.running}.
-   *
-   * @param kind The kind, from {@linkcode entity}.
-   * @param options A key prefix, and pagination.
-   * @throws {RangeError} If the limit is not a number >= 0.
-   *
-   * @example
-   * ```ts
-   * import { ask } from "@cinema/cinema";
-   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
-   * import { assertEquals } from "@std/assert";
-   *
-   * class Counter extends DurableMethodActor<{ total: number }> {
-   *   add(): number {
-   *     return ++this.state.total;
-   *   }
-   * }
-   * const Counters = entity<Counter>("counter");
-   *
-   * await using entities = await Entities.open();
-   * entities.host(Counters, () => new Counter({ total: 0 }));
-   * await ask(entities.at(Counters, "visits")).add();
-   * assertEquals(await Array.fromAsync(entities.keys(Counters, { prefix: "v" })), ["visits"]);
-   * ```
-   */
-  keys(kind: Kind, options: KeysOptions = {}): AsyncIterableIterator<string> {
-    refuseUnknown(KNOWN_OPTIONS.keys, options);
-    return this.#routes.list(kind, options, (core, rest) => core.keys(kind, rest));
-  }
-
-  /**
-   * Finds out whether a key of an in-memory kind runs anywhere in the cluster. It starts no actor, and keeps none from
-   * being idle. Like a message, it waits while the key's shard moves, so a key that moves with `handover` is found.
-   *
-   * @param kind A kind that is hosted with {@linkcode Entities.hostInMemory}, on any node.
-   * @param key The key.
-   * @param options A timeout, which is that of an ask by default, and a signal.
-   * @returns The key and its node, or undefined if it has no actor. An actor that is starting or stopping counts.
-   * @throws {AskTimeoutError} If the key's node does not answer in time, or no node hosts the kind.
-   * @throws {MailboxClosedError} If these entities have closed.
-   * @throws {TypeError} If the kind is durable or a workflow, or is not hosted here and there is no `node`.
-   *
-   * @example
-   * ```ts
-   * import { ask, MethodActor } from "@cinema/cinema";
-   * import { Entities, entity } from "@cinema/cinema/durable";
-   * import { assertEquals } from "@std/assert";
-   *
-   * class Room extends MethodActor {
-   *   open(): void {}
-   * }
-   * const Rooms = entity<Room>("room");
-   *
-   * await using entities = await Entities.open();
-   * entities.hostInMemory(Rooms, () => new Room());
-   * await ask(entities.at(Rooms, "lobby")).open();
-   * assertEquals(await entities.locate(Rooms, "loby"), undefined);
-   * assertEquals((await entities.locate(Rooms, "lobby"))?.key, "lobby");
-   * ```
-   */
-  async locate(kind: Kind, key: string, options: SendOptions = {}): Promise<RunningKey | undefined> {
-    return await this.#routes.call(kind.name, options, ({ core }) => core.locate(kind, key, options));
-  }
-
-  /**
-   * Lists the keys of an in-memory kind that run in the cluster, in code point order, with their nodes. A key that runs
-   * throughout appears exactly once, even if it moves with `handover`. One that starts or ends meanwhile may or
-   * may not appear. No node's keys are left out: the listing fails instead, as {@linkcode Entities.locate} does.
-   *
-   * @param kind A kind that is hosted with {@linkcode Entities.hostInMemory}, on any node.
-   * @param options A key prefix, pagination, a signal, and a timeout for each page of some thousand keys.
-   * @returns The keys with their nodes. Errors are thrown by the iteration, and not by this call.
-   * @throws {RangeError} If the limit is not a number >= 0.
-   *
-   * @example
-   * ```ts
-   * import { ask, MethodActor } from "@cinema/cinema";
-   * import { Entities, entity } from "@cinema/cinema/durable";
-   * import { assertEquals } from "@std/assert";
-   *
-   * class Room extends MethodActor {
-   *   open(): void {}
-   * }
-   * const Rooms = entity<Room>("room");
-   *
-   * await using entities = await Entities.open();
-   * entities.hostInMemory(Rooms, () => new Room());
-   * await ask(entities.at(Rooms, "lobby")).open();
-   * assertEquals(await Array.fromAsync(entities.running(Rooms), ({ key }) => key), ["lobby"]);
-   * ```
-   */
-  running(kind: Kind, options: KeysOptions & SendOptions = {}): AsyncIterableIterator<RunningKey> {
-    return this.#routes.list(kind, options, (core, rest) => core.running(kind, rest), options);
-  }
-
-  /**
    * Returns a handle to a cron schedule that starts workflows. Call its `set` to create the schedule, and `delete` to
    * remove it. Any process that hosts the kind can run it. A cron expression can have up to 1,000 characters.
    *
@@ -741,8 +502,14 @@ export class Entities implements AsyncDisposable {
    */
   schedule<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, name: string): Schedule<I> {
     refuseMisplaced("schedule()", arguments[2], { cron: "schedule(kind, name).set({ cron })" });
-    const schedule = scheduleRef(this.#routes.actors, kind.name, name, () => this.#routes.core.home.now());
-    if (this.#isServed(kind) || !isWorkflow(kind)) this.#routes.core.needSchedules(kind);
+    if (!isWorkflow(kind)) this.#routes.core.needSchedules(kind);
+    const schedule = engineOf(kind).scheduleRef(
+      this.#routes.actors,
+      kind.name,
+      name,
+      () => this.#routes.core.home.now(),
+    );
+    if (this.#isServed(kind)) this.#routes.core.needSchedules(kind);
     return schedule as Schedule<I>;
   }
 
@@ -952,8 +719,8 @@ export class Entities implements AsyncDisposable {
   list(kind: Kind, options: ListOptions | IndexRange = {}): AsyncIterableIterator<ListedWorkflow | ListedActor> {
     if (isIndexRange(options)) return this.#routes.list(kind, options, (core, rest) => core.listActors(kind, rest));
     // Validate the kind now, so that a wrong one throws here and not at the first iteration. This call reads nothing.
-    this.#routes.core.listOf(kind);
-    return this.#routes.list(kind, options, (core, rest) => core.listOf(kind).list(rest));
+    this.#routes.core.checkListable(kind);
+    return this.#routes.list(kind, options, (core, rest) => core.listWorkflows(kind, rest));
   }
 
   /**
@@ -988,8 +755,10 @@ export class Entities implements AsyncDisposable {
    */
   count(kind: Kind, options?: CountOptions): Promise<number>;
   async count(kind: Kind, options: CountOptions | IndexRange = {}): Promise<number> {
-    return await this.#routes.call(kind?.name, options, ({ core }) => {
-      return isIndexRange(options) ? core.query(kind, options).count() : core.listOf(kind).count(options);
+    return await this.#routes.call(kind?.name, options, async ({ core }) => {
+      return await (isIndexRange(options)
+        ? core.query(kind, options).count()
+        : (await core.listOf(kind)).count(options));
     });
   }
 
@@ -1151,50 +920,8 @@ export class Entities implements AsyncDisposable {
     return await this.#routes.call("", undefined, ({ core }) => core.retireProjection(name));
   }
 
-  /**
-   * Shuts down gracefully: waits up to `timeout` for the work of the system's ordinary actors, running steps and
-   * async handlers. Then the in-memory actors move or stop, while durable actors still take their saves. Last, the
-   * durable actors drain their mailboxes, commit their changes, and move or stop. Later messages are rejected.
-   *
-   * A system, store or node that `open` created is closed too; one that you passed in stays open. Repeated calls return
-   * the same promise.
-   *
-   * `timeout` is not a hard deadline. These waits can follow it, and they add up:
-   *
-   * - PostgreSQL and other nodes: until a second passes without progress. Giving up is logged, and loses no
-   *   acknowledged write. If you passed your own system, this limit applies only with an explicit `timeout`.
-   * - Projections, async handlers and ordinary actors: about 5 s each, plus 5 s for each handler that is still queued.
-   *   On PostgreSQL, async handlers get 15 s.
-   * - In-memory actors: the rest of `timeout`, but at least 3 s, and then their stop timeouts.
-   * - A shard that moves to another node: up to three times `handlerTimeout`, until its async handlers have ended, and
-   *   until forwarded asks have their replies.
-   * - `trySend` messages that are still queued for other nodes: 1 s.
-   *
-   * @param options The grace period; see {@linkcode CloseOptions.timeout}.
-   * @throws {RangeError} If the timeout is not a number >= 0.
-   *
-   * @example
-   * ```ts
-   * import { Entities } from "@cinema/cinema/durable";
-   *
-   * const entities = await Entities.open();
-   * await entities.close({ timeout: 30_000 }); // steps and async handlers get 30 s to finish
-   * ```
-   */
-  close(options: CloseOptions = {}): Promise<void> {
-    refuseUnknown(KNOWN_OPTIONS.close, options);
-    const { timeout } = options;
-    if (timeout !== undefined) checkNumber("timeout", timeout, { orInfinity: true });
-    return this.#routes.close(timeout);
-  }
-
-  /** Calls {@linkcode Entities.close}. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
-  }
-
   #onQueue<R>(kind: Kind, options: SendOptions | undefined, call: (queues: QueueControls) => Promise<R>): Promise<R> {
-    return this.#routes.call(kind?.name, options, ({ core }) => call(new QueueControls(core, this.#routes.request)));
+    return this.#routes.call(kind?.name, options, ({ core }) => core.onQueue(call, this.#routes.request));
   }
 
   /** Whether calls to this kind can be validated now. During a hot reload, the kind may not be hosted again yet. */

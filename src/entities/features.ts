@@ -17,14 +17,11 @@ import { isReceiptOperation } from "../durable/repair/receipts.ts";
 import { createScans } from "../durable/index/build.ts";
 import { isIndexRead } from "../durable/index/protocol.ts";
 import { ShardIndexes } from "../durable/index/shard_indexes.ts";
-import { isQueueOperation, queuesIn, ShardQueues } from "../workflow/queue/shard_queues.ts";
 import { isActorOperation, performActorOperation, performOnReceipt } from "../durable/repair/perform.ts";
-import { keyOf, kindOf } from "../keyed/entity_id.ts";
-import { Activations } from "../workflow/code/activations.ts";
+import { kindOf } from "../keyed/entity_id.ts";
 import { readReply } from "../workflow/journal/watchers.ts";
-import type { WorkflowOperation } from "../workflow/run/operations.ts";
 import { StartOrder } from "../workflow/run/start_order.ts";
-import { workflowsIn } from "../workflow/run/workflows_in.ts";
+import { workflowEngine } from "../workflow/carried_engine.ts";
 
 /** Creates the hooks through which the shards of one `Entities` call the features that are built on them. */
 export function featuresOf(publisher: Publisher, router: () => EntityRouter, clock: Clock): Features {
@@ -40,22 +37,19 @@ export function featuresOf(publisher: Publisher, router: () => EntityRouter, clo
       if (isFeedOperation(operation)) return await publisher.respond(shard, entityId, operation, options);
       if (shard instanceof InMemoryActors) throw notWorkflowError(entityId);
       if (isReceiptOperation(operation)) return await performOnReceipt(shard, entityId, operation);
-      if (isQueueOperation(operation)) return await queuesIn(shard).perform(keyOf(entityId), operation);
       if (isActorOperation(operation)) return await performActorOperation(shard, entityId, operation);
       if (isTabReport(operation)) return await (shard.presence as ShardPresence).report(entityId, operation);
       if (isNotificationCheck(operation)) return await (shard.presence as ShardPresence).check(entityId, operation);
       if (isIndexRead(operation)) {
         return await (shard.indexes as ShardIndexes).respond(kindOf(entityId), operation, options?.signal);
       }
-      const workflows = workflowsIn(shard).get(kindOf(entityId));
-      if (workflows === undefined) throw notWorkflowError(entityId);
-      return await workflows.operate(keyOf(entityId), operation as WorkflowOperation, options);
+      const engine = workflowEngine.loaded ?? await workflowEngine.load(clock);
+      return await (engine.operate(shard, entityId, operation, options) ?? Promise.reject(notWorkflowError(entityId)));
     },
     // Workflow code must not await an actor's reply outside a step. Defer each reply, so that such code is always
     // detected and held, however fast the reply is.
-    deferReply: Activations.defer,
+    deferReply: (reply) => workflowEngine.loaded?.Activations.defer(reply) ?? reply,
     newPacer: (shard) => new StartOrder(shard),
-    newQueues: (shard) => new ShardQueues(shard),
     newIndexes: (shard, id) => new ShardIndexes(shard, id, scansOf),
     newPresence: (shard, runtime) => new ShardPresence((shard.indexes as ShardIndexes).store, runtime),
   };

@@ -10,7 +10,7 @@ import type { ClockTimer } from "../base/clock.ts";
 import { ignore } from "../base/waiting/ignore.ts";
 import { runtimeOf } from "../actor/system.ts";
 import type { IncomingCall } from "../actor/peers.ts";
-import type { EntityRouter, RouterContext } from "../durable/shard/entity_router.ts";
+import type { KeyedContext } from "../keyed/router.ts";
 import { InMemoryKind } from "../keyed/actors/in_memory_kind.ts";
 import type { LoadedActors } from "../keyed/actors/loaded_actors.ts";
 import { forOwnActors } from "../keyed/actors/retiring.ts";
@@ -43,8 +43,10 @@ export interface PeerServices {
 }
 
 /** The services that `Entities` provides to a {@linkcode ShardedRouter}. */
-export interface ShardedContext extends RouterContext {
+export interface ShardedContext extends KeyedContext {
   readonly services?: PeerServices;
+  /** Counts the calls that are refused because of overload. */
+  readonly workload?: { refusedCalls: number };
   /** Lets the observer read the owners of the shards, until the result is disposed. */
   readonly showOwners: (read: () => Promise<readonly ShardOwners[]>) => Disposable;
 }
@@ -73,7 +75,6 @@ interface OwnershipChoice<O> {
 /** Locates and runs actors by key whose shards are spread over several nodes. */
 export class ShardedRouter<O extends Ownership = Ownership> {
   readonly isShared = true;
-  readonly isStored: boolean = false;
   readonly running: RunningKeys;
   protected readonly ownership: O;
   readonly #context: ShardedContext;
@@ -119,7 +120,7 @@ export class ShardedRouter<O extends Ownership = Ownership> {
     services?.connect(peers);
     this.#context = context;
     this.#peers = peers;
-    this.#remoteAsks = new RemoteAsks(clock, context.workload);
+    this.#remoteAsks = new RemoteAsks(clock, context.workload ?? { refusedCalls: 0 });
     this.#shardsPerKind = shards;
     const sharding: RoutedSharding = {
       context,
@@ -145,39 +146,6 @@ export class ShardedRouter<O extends Ownership = Ownership> {
     const router = new ShardedRouter(context, node, { isStored: false, shards: SHARDS_IN_MEMORY, create });
     router.showOwners();
     return router;
-  }
-
-  // TODO(#236): these members only complete `EntityRouter` for entities without a store.
-  get name(): string {
-    return "";
-  }
-
-  get store(): EntityRouter["store"] {
-    return undefined;
-  }
-
-  get shards(): EntityRouter["shards"] {
-    return [];
-  }
-
-  host(_hosting: Parameters<EntityRouter["host"]>[0]): void {
-    throw new TypeError("Cannot host a durable kind without a store");
-  }
-
-  project(_spec: Parameters<EntityRouter["project"]>[0]): ReturnType<EntityRouter["project"]> {
-    throw new TypeError("Cannot project without a store");
-  }
-
-  sendersTo(_entityId: string): Promise<readonly string[]> {
-    return Promise.resolve([]);
-  }
-
-  keys(_kind: string, _range: unknown): Promise<readonly string[]> {
-    return Promise.resolve([]);
-  }
-
-  now(): number {
-    return this.#context.clock.now();
   }
 
   hostInMemory(kind: InMemoryKind): void {

@@ -6,7 +6,7 @@
 import fs from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { Caller, PostgresStore, SqliteStore } from "../../../src/durable/mod.ts";
-import { platform } from "../../entities/opening/platform.ts";
+import { platform } from "../../entities/opening/server_platform.ts";
 import { NO_STORE } from "../../store/postgres/setup.ts";
 import { textOf } from "../../../src/base/data/error_text.ts";
 import type { CommandContext } from "../command.ts";
@@ -28,7 +28,7 @@ export async function openEmpty(where: NamedDatabase, context: CommandContext): 
       if (codeOf(error) !== NO_STORE) throw error;
     });
     if (existing) await refuseData(cleanUp.use(existing), "this database");
-    const { connectTo } = await platform().loadPostgres();
+    const { connectTo } = await platform.loadPostgres();
     const { sql, schema, awaitServer } = await connectTo(where.url, cleanUp);
     await awaitServer();
     return cleanUp.use(await PostgresStore.open(sql, { schema }));

@@ -27,15 +27,16 @@ import { Heartbeat } from "../../durable/leases/heartbeat.ts";
 import { LeaseOwnership } from "./lease_ownership.ts";
 import { OutageGrace } from "../../durable/leases/outage_grace.ts";
 import type { LeasedSharding } from "../../durable/leases/stored.ts";
+import type { RouterContext } from "../shard/entity_router.ts";
 
 /** The services that `Entities` provides to a {@linkcode LeasedRouter}. */
-export interface LeasedContext extends ShardedContext {
+export interface LeasedContext extends RouterContext, Omit<ShardedContext, keyof RouterContext> {
   readonly relay: Relay;
 }
 
 /** Sharding whose ownership is by leases, and whose kinds can be stored. */
 export class LeasedRouter extends ShardedRouter<LeaseOwnership> implements EntityRouter {
-  override readonly isStored = true;
+  readonly isStored = true;
   readonly #sharding: LeasedSharding = this.ownership.sharding;
   #inboxReader: InboxReader | undefined;
 
@@ -64,15 +65,15 @@ export class LeasedRouter extends ShardedRouter<LeaseOwnership> implements Entit
     return router;
   }
 
-  override get name(): string {
+  get name(): string {
     return this.store.name;
   }
 
-  override get store(): SharedStore {
+  get store(): SharedStore {
     return this.#sharding.store;
   }
 
-  override get shards(): readonly Shard[] {
+  get shards(): readonly Shard[] {
     return this.ownership.runningShards;
   }
 
@@ -95,11 +96,11 @@ export class LeasedRouter extends ShardedRouter<LeaseOwnership> implements Entit
     return this.ownership.moves.postponed.stuck;
   }
 
-  override now(): number {
+  now(): number {
     return this.#sharding.heartbeat.now();
   }
 
-  override host(hosting: Hosting): void {
+  host(hosting: Hosting): void {
     const { sharding, loans, moves, claims } = this.ownership;
     if (isHostedWorkflow(hosting)) {
       sharding.heartbeat.duplicates.guard(hosting.process.quarantine);
@@ -109,7 +110,7 @@ export class LeasedRouter extends ShardedRouter<LeaseOwnership> implements Entit
     claims.expectTells(hosting.name, sharding.kind(hosting.name));
   }
 
-  override project(spec: ProjectionSpec): Projection {
+  project(spec: ProjectionSpec): Projection {
     const { sharding: { context: { clock, emit }, store, peers, kind }, projections } = this.ownership;
     const closed = () => {
       projections.delete(projection);
@@ -128,11 +129,11 @@ export class LeasedRouter extends ShardedRouter<LeaseOwnership> implements Entit
     return projection;
   }
 
-  override async sendersTo(entityId: string): Promise<readonly string[]> {
+  async sendersTo(entityId: string): Promise<readonly string[]> {
     return await this.store.sendersTo(entityId);
   }
 
-  override async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
+  async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
     if (!this.#sharding.isLeaving()) await this.#sharding.heartbeat.checkLease();
     return await this.store.keys(kind, range);
   }

@@ -8,6 +8,8 @@ import type { Message } from "../../actor/message.ts";
 import type { AnyDurable } from "../actor/durable_actor.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { RouterContext } from "./entity_router.ts";
+import { warn } from "../../base/log.ts";
+import { textOf } from "../../base/data/error_text.ts";
 
 /** A built-in actor kind. Its actors must get all their inputs from messages, because any node may run them. */
 export interface BuiltIn {
@@ -25,9 +27,12 @@ export type MessagesHandledBy<A, K = Exclude<keyof A, keyof AnyDurable>> = K ext
   ? A[K] extends (fields: infer F, ctx: never) => infer R ? { readonly type: K } & F & Message<R> : never
   : never;
 
+/** Returns a built-in kind, or a promise for it while its code has to be loaded. */
+export type FindBuiltIn = () => BuiltIn | Promise<BuiltIn>;
+
 /** Hosts built-in kinds: when the program uses their feature, and when the store turns out to have their data. */
 export class BuiltIns {
-  readonly #all: readonly BuiltIn[];
+  readonly #all: ReadonlyMap<string, FindBuiltIn>;
   readonly #isNameInUse: (name: string) => boolean;
   readonly #host: (kind: BuiltIn) => void;
   readonly #hosted: Set<string> = new Set();
@@ -36,7 +41,11 @@ export class BuiltIns {
    * `all` has every built-in kind, so that a process can take over what another has stored. `isTaken` says whether a
    * kind with the given name is already hosted.
    */
-  constructor(all: readonly BuiltIn[], isTaken: (name: string) => boolean, host: (kind: BuiltIn) => void) {
+  constructor(
+    all: ReadonlyMap<string, FindBuiltIn>,
+    isTaken: (name: string) => boolean,
+    host: (kind: BuiltIn) => void,
+  ) {
     this.#all = all;
     this.#isNameInUse = isTaken;
     this.#host = host;
@@ -44,7 +53,7 @@ export class BuiltIns {
 
   /** The names of the built-in kinds that are not hosted yet. */
   get missing(): string[] {
-    return this.#all.map(({ name }) => name).filter((name) => !this.#isNameInUse(name));
+    return [...this.#all.keys()].filter((name) => !this.#isNameInUse(name));
   }
 
   /** Whether `name` is a hosted built-in kind. */
@@ -68,9 +77,17 @@ export class BuiltIns {
     this.#hosted.add(kind.name);
   }
 
-  /** Called when the store has a shard, a tell or a timer of an unhosted kind. Hosts the kind if it is built in. */
-  found(name: string): void {
-    const kind = this.#all.find((kind) => kind.name === name);
-    if (kind !== undefined && !this.#isNameInUse(name)) this.need(kind);
+  /**
+   * Called when the store has a shard, a tell or a timer of an unhosted kind. Hosts the kind if it is built in. Returns
+   * a promise if its code has to be loaded first.
+   */
+  found(name: string): Promise<void> | undefined {
+    const kind = this.#isNameInUse(name) ? undefined : this.#all.get(name)?.();
+    if (!(kind instanceof Promise)) return void (kind && this.need(kind));
+    const hosted = kind.then(() => this.found(name));
+    hosted.catch((error) =>
+      warn("entities.warning", name, `Cannot load the built-in kind "${name}": ${textOf(error)}`)
+    );
+    return hosted;
   }
 }

@@ -76,6 +76,16 @@ export interface EntityRouter extends KeyedRouter {
   retire?(): void;
 }
 
+/** Completes a router that has only in-memory actors, and so no stored shards, keys or tells. */
+export function withoutStore(router: KeyedRouter, now: () => number): EntityRouter {
+  const refuse = (): never => {
+    throw new TypeError("Cannot run durable actors without a store");
+  };
+  const none = (): Promise<never[]> => Promise.resolve([]);
+  const store = { name: "", isStored: false, store: undefined, shards: [], now, keys: none, sendersTo: none };
+  return Object.assign(router, store, { host: refuse, project: refuse, anyEntityIdIn: refuse });
+}
+
 /** The error for opening a store with `takeOver: false` while it is in use. */
 export function inUseError(store: string): StoreError {
   const remedy = "close them first, or stop their process";

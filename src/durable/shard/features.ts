@@ -36,8 +36,6 @@ export interface Features {
   readonly deferReply: <T>(reply: Promise<T>) => Promise<T>;
   /** Creates the {@linkcode TellPacer} of a shard. */
   newPacer(shard: Shard): TellPacer;
-  /** Creates the dispatchers of a shard's queues, at its start and after each data import. */
-  newQueues(shard: Shard): { close(): void };
   /** Creates a shard's indexes, at its start and after each data import. `id` is set if the store is shared. */
   newIndexes(shard: Shard, id: string | undefined): Indexes;
   /** Creates a shard's presence tracker, which stores its rows with the shard's current indexes. */

@@ -155,7 +155,10 @@ export class Shard implements EntityHost {
   readonly projections: Map<string, RunningProjection> = new Map();
   indexes: Indexes;
   presence: PresenceTracker;
-  queues: { close(): void };
+  /** The dispatchers of the shard's queues, once one is used. */
+  queues: { close(): void } | undefined;
+  /** Whether `stopDeliveries` was called. */
+  hasStoppedDeliveries = false;
   readonly actors: DurableActors;
   readonly deliveries: ShardDeliveries;
   readonly crashGuards: CrashGuards;
@@ -202,7 +205,6 @@ export class Shard implements EntityHost {
     this.crashGuards = new CrashGuards(this, suspectLog, shared?.id);
     this.indexes = options.features.newIndexes(this, shared?.id);
     this.presence = options.features.newPresence(this, runtime);
-    this.queues = options.features.newQueues(this);
     this.earlierTells = shared === undefined ? new EarlierTells() : shared.earlierTells;
     const isHosted = (kind: string): boolean => {
       if (shared?.isHosted(kind) ?? kinds.has(kind)) return true;
@@ -260,8 +262,8 @@ export class Shard implements EntityHost {
   imported(claim: Claim): void {
     this.gate.imported(claim);
     const { features, shared, system } = this.#options;
-    this.queues.close();
-    this.queues = features.newQueues(this);
+    this.queues?.close();
+    this.queues = undefined;
     this.presence.close();
     this.indexes = features.newIndexes(this, shared?.id);
     this.presence = features.newPresence(this, runtimeOf(system));
@@ -510,8 +512,9 @@ export class Shard implements EntityHost {
 
   /** Leaves further timers and tells in the store, for the next owner. */
   stopDeliveries(): void {
+    this.hasStoppedDeliveries = true;
     this.deliveries.close();
-    this.queues.close();
+    this.queues?.close();
     this.presence.close();
     this.unhosted.close();
   }

@@ -19,7 +19,7 @@ import {
 } from "../../keyed/kind.ts";
 import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import type { OpenOptions } from "../opening/parts.ts";
-import { platform } from "../opening/platform.ts";
+import { platform } from "../opening/server_platform.ts";
 import { parseStoreLocation } from "../opening/store_location.ts";
 import type { InboxRequest } from "../../store/inbox.ts";
 import type { PgPool, PostgresJsClient } from "../../store/postgres/client.ts";
@@ -482,7 +482,7 @@ async function clientOf(
   }
   const location = parseStoreLocation(database);
   if (location.is !== "postgres") throw new TypeError(`Cannot open a Caller on a file: ${POSTGRES_REQUIRED_TEXT}`);
-  const { connectTo } = await platform().loadPostgres();
+  const { connectTo } = await platform.loadPostgres();
   const connected = await connectTo(location.url, parts, { exitsWhenIdle: true, password });
   if (timeout === undefined) await connected.awaitServer();
   return connected;

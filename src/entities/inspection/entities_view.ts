@@ -8,18 +8,15 @@ import type { HostedKind } from "../../durable/actor/hosted_kind.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
 import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { type GroupOptions, localQueues, type QueueDetails, type QueueView } from "../../workflow/queue/client.ts";
+import type { GroupOptions, QueueDetails, QueueView } from "../../workflow/queue/client.ts";
 import { QUEUE_KIND } from "../../workflow/queue/messages.ts";
-import { scheduleRef } from "../../workflow/schedule/ref.ts";
 import type { Schedule } from "../../workflow/schedule/schedule.ts";
-import { SCHEDULES } from "../../workflow/schedule/scheduler.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import type { ExclusiveStore, ShardStore } from "../../store/store.ts";
 import { keyOf, kindOf } from "../../keyed/entity_id.ts";
-import { Journal } from "../../workflow/journal/journal.ts";
 import type { WorkflowView } from "../../workflow/run/overview.ts";
-import { HostedWorkflowKind } from "../../workflow/run/hosted_workflow_kind.ts";
+import type { HostedWorkflowKind } from "../../workflow/run/hosted_workflow_kind.ts";
 import type { Workflows } from "../../workflow/run/workflows.ts";
 import { workflowsIn } from "../../workflow/run/workflows_in.ts";
 import type { EntitiesCore } from "../core.ts";
@@ -27,8 +24,11 @@ import { durableStoresOf, type DurableView, type KindView, type ProjectionView }
 import { LastingTroubles } from "./lasting_troubles.ts";
 import { RequestScope } from "../request_scope.ts";
 import { type CoreRoutes, fixedRoutes } from "../routes.ts";
-import { QueueControls } from "../../workflow/queue/queue_controls.ts";
 import { scheduledKinds, scheduleTimes } from "./schedule_times.ts";
+import { engineOf, workflowEngine } from "../../workflow/carried_engine.ts";
+import type { Kind } from "../../keyed/kind.ts";
+import { SCHEDULE_KIND } from "../../store/turn.ts";
+import { isHostedWorkflow } from "../../durable/shard/features.ts";
 
 /** A kind that this process hosts. */
 export type Hosted = HostedKind | HostedWorkflowKind | InMemoryKind;
@@ -160,11 +160,12 @@ export class EntitiesView implements DurableView {
   }
 
   queues(): Promise<readonly QueueView[]> {
-    return this.#core.builtIns.has(QUEUE_KIND) ? localQueues(this.#core.home) : Promise.resolve([]);
+    const { builtIns, home } = this.#core;
+    return builtIns.has(QUEUE_KIND) ? workflowEngine.loaded!.localQueues(home) : Promise.resolve([]);
   }
 
   queue(kind: string, options?: GroupOptions): Promise<QueueDetails> {
-    return new QueueControls(this.#core).read({ name: kind }, options);
+    return this.#core.onQueue((queues) => queues.read({ name: kind }, options));
   }
 
   schedules(): Promise<readonly ScheduleTimes[]> {
@@ -176,10 +177,11 @@ export class EntitiesView implements DurableView {
     return scheduledKinds(this.#core.home);
   }
 
-  schedule(kind: string, name: string): Schedule<unknown> {
+  schedule(kind: Kind, name: string): Schedule<unknown> {
     this.#core.checkOpen("reach a schedule");
-    this.#core.builtIns.need(SCHEDULES);
-    return scheduleRef(this.request ?? this.#core.home, kind, name, () => this.#core.home.now());
+    const { BUILT_INS, scheduleRef } = engineOf(kind);
+    this.#core.builtIns.need(BUILT_INS[SCHEDULE_KIND]!);
+    return scheduleRef(this.request ?? this.#core.home, kind.name, name, () => this.#core.home.now());
   }
 
   storeOf(entityId: string): ShardStore {
@@ -220,7 +222,7 @@ function workflowKindView(kind: HostedWorkflowKind, inShards: readonly Workflows
   const { name, admission, ended, hasDelay } = kind;
   return {
     name,
-    className: Journal.name,
+    className: "Workflow",
     loaded: sumOf(inShards, ({ kind }) => kind.loaded),
     held: sumOf(inShards, ({ overview }) => overview.heldCount),
     unfinished: sumOf(inShards, ({ index }) => index.unfinished),
@@ -241,7 +243,7 @@ function actorKindView(kind: HostedKind | InMemoryKind): KindView {
 }
 
 function isWorkflowKind(hosting: Hosted): hosting is HostedWorkflowKind {
-  return hosting instanceof HostedWorkflowKind;
+  return isHostedWorkflow(hosting);
 }
 
 function isBuiltIn(hosting: Hosted): boolean {

@@ -13,6 +13,7 @@ import type { ShardOwners } from "../../sharding/ownership/ownership.ts";
 import type { ShardStore, Store } from "../../store/store.ts";
 import type { WorkflowView } from "../../workflow/run/overview.ts";
 import type { RequestScope } from "../request_scope.ts";
+import type { Kind } from "../../keyed/kind.ts";
 
 /** A kind that this process hosts. */
 export interface KindView extends KindCounts {
@@ -77,7 +78,7 @@ export interface DurableView<E = unknown> extends DurableCounts {
   /** The workflow kinds that have stored schedules, whether or not any node hosts them. */
   scheduledKinds(): Promise<readonly string[]>;
   /** Returns the address of a schedule. Unlike `entities.schedule`, this works even if the kind is not hosted. */
-  schedule(kind: string, name: string): Schedule<unknown>;
+  schedule(kind: Kind, name: string): Schedule<unknown>;
   /** The part of the store that has an actor or a workflow, for reads that must not load or wake it. */
   storeOf(entityId: string): ShardStore;
   /** The kinds that have unfinished workflows in the store, whether or not any node hosts them. */

@@ -10,10 +10,11 @@ import type { DurableEvent } from "../../keyed/events.ts";
 import { METRICS_WAIT_MS } from "../../workflow/limits.ts";
 import { AT_START } from "../../store/turn.ts";
 import { kindOf } from "../../keyed/entity_id.ts";
-import { FailureWatch } from "../../workflow/index/failure_watch.ts";
-import { HostedWorkflowKind } from "../../workflow/run/hosted_workflow_kind.ts";
+import type { FailureWatch } from "../../workflow/index/failure_watch.ts";
 import { QUEUE_KIND } from "../../workflow/queue/messages.ts";
 import type { EntitiesCore } from "../core.ts";
+import { engineOf } from "../../workflow/carried_engine.ts";
+import { isHostedWorkflow } from "../../durable/shard/features.ts";
 
 /** Computes the gauges for the ongoing problems of one `Entities`. If the store is slow, reuses its last results. */
 export class LastingTroubles implements TroubleFigures {
@@ -49,8 +50,8 @@ export class LastingTroubles implements TroubleFigures {
     const { home: { store }, hosted, system } = this.#core;
     if (store === undefined) return [];
     for (const [kind, hosting] of hosted) {
-      if (hosting instanceof HostedWorkflowKind && !this.#failureWatches.has(kind)) {
-        this.#failureWatches.set(kind, new FailureWatch(kind, store));
+      if (isHostedWorkflow(hosting) && !this.#failureWatches.has(kind)) {
+        this.#failureWatches.set(kind, new (engineOf(hosting).FailureWatch)(kind, store));
       }
     }
     await this.#waitFor(this.#failureWatches.values().map((watch) => watch.poll(system.clock.now())));

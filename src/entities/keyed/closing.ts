@@ -28,11 +28,8 @@
  * @module
  */
 
-import type { ClockTimer } from "../../base/clock.ts";
 import { SHUTDOWN_TIMEOUT_MS } from "../../base/limits.ts";
-import { waitAtMost } from "../../base/waiting/delay.ts";
-import { HEARTBEAT_MS } from "../../keyed/limits.ts";
-import type { EntitiesCore } from "../core.ts";
+import type { KeyedCore } from "./core.ts";
 import { finishOwnActors } from "./own_actors.ts";
 
 export interface ShutdownOptions {
@@ -43,8 +40,8 @@ export interface ShutdownOptions {
 }
 
 /** Runs all stages of the shutdown, in the order of the table above. */
-export async function closeInStages(core: EntitiesCore, { timeoutMs, parts }: ShutdownOptions): Promise<void> {
-  const { deadline, home } = core;
+export async function closeInStages(core: KeyedCore, { timeoutMs, parts }: ShutdownOptions): Promise<void> {
+  const { deadline } = core;
   if (timeoutMs !== undefined) deadline.start(timeoutMs);
   try {
     const finishing = finishOwnActors(core.system, (timeoutMs ?? SHUTDOWN_TIMEOUT_MS) / 2);
@@ -52,36 +49,8 @@ export async function closeInStages(core: EntitiesCore, { timeoutMs, parts }: Sh
       core.ownActors = "finishing";
       core.ownActors = await finishing ? "finished" : "unfinished";
     }
-    if (timeoutMs) await finishWork(core, finishing === undefined ? timeoutMs : deadline.leftMs!);
-    // Send the large workflow calls that are still queued. They were made before the close, so the shards must get them
-    // before they stop accepting messages.
-    if (core.pacing.size > 0) await Promise.all([...core.pacing].map((queues) => queues.sendLarge()));
-    core.stopSteps();
-    await home.close();
-    const recorded = Promise.all(core.recordings);
-    await (home.isShared ? deadline.waitFor(recorded, { what: "the store" }) : recorded);
-    core.stopReporting();
+    await core.closeActors(!timeoutMs ? undefined : finishing === undefined ? timeoutMs : deadline.leftMs);
   } finally {
     await Promise.resolve(parts?.disposeAsync()).finally(() => deadline.end());
   }
-}
-
-/** Waits for running steps and async handlers, while the actors that they may call still reply. */
-async function finishWork(core: EntitiesCore, timeoutMs: number): Promise<void> {
-  const { home, eventLoop, system: { clock } } = core;
-  let retireTimer: ClockTimer | undefined;
-  // Retry the move periodically, because the replica that replaces this one may not have joined yet.
-  const retire = (): void => {
-    home.retire?.();
-    retireTimer = clock.schedule(HEARTBEAT_MS, retire);
-  };
-  if (eventLoop.hasSteps) retire();
-  // Wait only for the handlers of shards that no other node can take. A shard that moves waits for its own handlers
-  // later, without delaying the other shards.
-  const shardsWithoutSuccessor = home.shards.filter(({ kinds }) =>
-    !kinds.keys().some((kind) => home.hasSuccessor?.(kind))
-  );
-  const handlers = Promise.all(shardsWithoutSuccessor.map(({ asyncTurns }) => asyncTurns.ended()));
-  await Promise.all([core.drainSteps(timeoutMs), waitAtMost(clock, timeoutMs, handlers)])
-    .finally(() => retireTimer?.cancel());
 }

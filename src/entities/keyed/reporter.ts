@@ -16,7 +16,7 @@ import { EntityAddress } from "../../keyed/entity_ref.ts";
 import { mailboxClosedError } from "../../keyed/actors/loaded_actors.ts";
 import type { Routes } from "../../keyed/routes.ts";
 import { entityIdOf, kindOf } from "../../keyed/entity_id.ts";
-import { CODE_FAILED } from "../../workflow/api/errors.ts";
+import { CODE_FAILED } from "../../keyed/errors.ts";
 import { type DurableStores, durableStoresOf } from "../inspection/inspection.ts";
 
 /** A failure that might not reach any caller, and so must be reported. */
@@ -45,16 +45,16 @@ const REJECTING_ROUTES: Routes = {
  */
 export class EventReporter {
   readonly events: Events<DurableEvent> = new Events();
+  /** Telemetry, if enabled. */
+  probe: DurableProbe | undefined;
+  /** Returns the display name of the store. */
+  storeName: () => string = () => "";
   readonly #system: ActorSystem;
   readonly #stores: DurableStores;
-  readonly #probe: DurableProbe | undefined;
-  readonly #storeName: () => string;
 
-  constructor(system: ActorSystem, probe: DurableProbe | undefined, storeName: () => string) {
+  constructor(system: ActorSystem) {
     this.#system = system;
     this.#stores = durableStoresOf(system);
-    this.#probe = probe;
-    this.#storeName = storeName;
   }
 
   /** Reports an event. Never throws, and never calls user code synchronously. */
@@ -68,7 +68,7 @@ export class EventReporter {
     const { reports } = runtimeOf(this.#system);
     if (event.kind === "step-repeated") reports.log(repeatedStepRecord(event), event.workflow);
     if (event.kind === "store-silent" || event.kind === "store-answers") {
-      reports.outages?.setResponding(this.#storeName(), event.kind === "store-answers");
+      reports.outages?.setResponding(this.storeName(), event.kind === "store-answers");
     }
     const failure = failureOf(event);
     if (failure === undefined) return;
@@ -77,14 +77,14 @@ export class EventReporter {
       warn("entities.warning", `/${entityId}`, `${lineOf(`/${entityId}`, 200)}: ${text}`);
       return;
     }
-    this.#probe?.failed(event.kind, kindOf(entityId));
+    this.probe?.failed(event.kind, kindOf(entityId));
     const error = cause === undefined
       ? new CinemaError(text)
       : new CinemaError(`${text}: ${textOf(cause)}${remedy}`, { cause });
     // Drop the stack trace, which would only point to this function.
     error.stack = `${error}`;
     const addr = EntityAddress.of(REJECTING_ROUTES, entityId);
-    const outageOf = event.kind === "store-silent" ? this.#storeName() : undefined;
+    const outageOf = event.kind === "store-silent" ? this.storeName() : undefined;
     const notes = { code: `entities.${event.kind}`, what, outageOf } as const;
     reports.failed({ addr, reason: "failed", error, isFatal: false }, notes);
   }

@@ -15,10 +15,10 @@ import type { LoadedActors } from "../../keyed/actors/loaded_actors.ts";
 import { loadedKeys } from "../../keyed/actors/loaded_keys.ts";
 import { durableKindError, entitiesClosedError, unhostedKindError } from "../../keyed/running_errors.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
-import type { EntitiesCore, KeysOptions } from "../core.ts";
+import type { KeyedCore, KeysOptions } from "./core.ts";
 
 export async function* listRunning(
-  core: EntitiesCore,
+  core: KeyedCore,
   kind: Kind,
   options: KeysOptions & SendOptions,
 ): AsyncIterableIterator<RunningKey> {
@@ -36,7 +36,7 @@ export async function* listRunning(
 }
 
 export async function findRunning(
-  core: EntitiesCore,
+  core: KeyedCore,
   kind: Kind,
   key: string,
   options: SendOptions,
@@ -50,7 +50,7 @@ export async function findRunning(
  * Validates the arguments that `running` and `locate` share, and returns the source of the keys. Like messages, both
  * methods still work while the entities close.
  */
-function checkedKeySource(core: EntitiesCore, kind: Kind, { timeout = 0, signal }: SendOptions): RunningKeySource {
+function checkedKeySource(core: KeyedCore, kind: Kind, { timeout = 0, signal }: SendOptions): RunningKeySource {
   const name = checkKindName(kind.name);
   checkNumber("timeout", timeout, { orInfinity: true });
   signal?.throwIfAborted();
@@ -61,7 +61,7 @@ function checkedKeySource(core: EntitiesCore, kind: Kind, { timeout = 0, signal 
 }
 
 /** Returns the source of running keys for a process that runs all actors of its kinds itself. */
-function localSource({ home, system }: EntitiesCore): RunningKeySource {
+function localSource({ home, system }: KeyedCore): RunningKeySource {
   const openActorsOf = (kind: string): readonly LoadedActors[] => {
     const all = home.inMemoryActors(kind)!;
     if (all.some(({ isClosed }) => isClosed)) throw entitiesClosedError(kind);

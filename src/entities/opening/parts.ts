@@ -8,7 +8,7 @@ import type { CloseDeadline } from "../../keyed/close_deadline.ts";
 import type { EntityNode } from "../../sharding/protocol/peers.ts";
 import { MemoryStore } from "../../store/memory/store.ts";
 import type { Store } from "../../store/store.ts";
-import { platform } from "./platform.ts";
+import { platform } from "./server_platform.ts";
 import type { StoreLocation } from "./store_location.ts";
 
 /** Options for {@linkcode Entities.open} with a path or a URL. */
@@ -52,7 +52,7 @@ export type OpenReplica = (url: string, opening: PendingOpen) => Promise<void>;
 
 /** Opens the store, the node if there is one, and the entities. */
 export async function openParts(where: StoreLocation, opening: PendingOpen): Promise<void> {
-  if (where.is === "postgres") return await (await platform().loadReplica())(where.url, opening);
-  const store = opening.parts.use(where.is === "memory" ? new MemoryStore() : await platform().openSqlite(where.path));
+  if (where.is === "postgres") return await (await platform.loadReplica())(where.url, opening);
+  const store = opening.parts.use(where.is === "memory" ? new MemoryStore() : await platform.openSqlite(where.path));
   await opening.openEntities({ store });
 }

@@ -1,6 +1,5 @@
 /**
- * The runtime-specific functions for opening a path or a URL. The `/durable` entry point registers them when it loads,
- * so that the entities and the test kit can be type-checked and run with only web APIs.
+ * The runtime-specific functions for opening a path or a URL. Only their implementation needs more than web APIs.
  * @module
  */
 
@@ -38,15 +37,4 @@ export interface Platform {
   isNextBuild(): boolean;
   /** Whether this process is the production server of Next.js, whose code cannot change. */
   isNextProduction(): boolean;
-}
-
-let registered: Platform | undefined;
-
-export function setPlatform(given: Platform): void {
-  registered = given;
-}
-
-/** Returns the platform. Every entry point that exposes `Entities.open` has registered one. */
-export function platform(): Platform {
-  return registered!;
 }

@@ -1,14 +1,14 @@
 /**
- * The platform of Deno, Node.js and Bun. Loading this module registers the platform.
+ * The platform of Deno, Node.js and Bun.
  * @module
  */
 
 // deno-lint-ignore-file no-process-global -- Bundlers would try to resolve an import of `node:process`.
 
 import { SqliteStore } from "../../store/sqlite/store.ts";
-import { type Platform, setPlatform } from "./platform.ts";
+import type { Platform } from "./platform.ts";
 
-setPlatform({
+export const platform: Platform = {
   openSqlite: (path) => SqliteStore.open(path),
   loadReplica: async () => (await importServerLoaders()).loadReplica(),
   loadPostgres: async () => (await importServerLoaders()).loadPostgres(),
@@ -27,7 +27,7 @@ setPlatform({
     return process.env["NEXT_RUNTIME"] === "nodejs" && process.env["NODE_ENV"] === "production" &&
       !process.env["__NEXT_DEV_SERVER"];
   },
-});
+};
 
 async function importServerLoaders(): Promise<Pick<Platform, "loadReplica" | "loadPostgres">> {
   const { loaders } = await import("./server_only/cluster.ts");

@@ -4,7 +4,7 @@
  */
 
 import { pathOf } from "../../store/sqlite/path.ts";
-import { platform } from "./platform.ts";
+import { platform } from "./server_platform.ts";
 
 /** Where entities keep their data. */
 export type StoreLocation =
@@ -68,7 +68,7 @@ const IDENTIFYING_PARAMETERS = ["host", "port", "dbname", "user", "schema", "opt
 /** Returns a stable identity for a store, which does not depend on the password or the connection settings. */
 export function storeIdentityOf(location: StoreLocation): string | undefined {
   if (location.is === "memory") return undefined;
-  if (location.is === "sqlite") return platform().absolutePath(location.path);
+  if (location.is === "sqlite") return platform.absolutePath(location.path);
   // The user name is part of the identity, because connection poolers use it to select the tenant.
   const [, user = "", target, query] = /:\/\/(?:([^:/?]*)[^/?]*@)?([^?]*)(.*)/s.exec(location.url.trimEnd())!;
   const parameters = new URLSearchParams(query);

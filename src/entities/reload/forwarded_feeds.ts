@@ -119,8 +119,6 @@ class ReloadableSubscription<S extends FeedSubscription> implements FeedSubscrip
     const generation = this.#routes.current;
     if (generation === this.#generation) return this.#sink.ended();
     this.#generation = generation;
-    // Workflow outputs are a built-in kind, which the reloaded entities host only on demand.
-    generation.core.builtIns.found(this.#kind);
     this.current = this.#subscribe(generation.core.feeds, (error) => {
       if (error !== undefined || !generation.isReplaced) return this.#sink.ended(error);
       this.#openAfter(Promise.resolve());

@@ -6,7 +6,7 @@
 import { refuseUnknown } from "../../base/options/check_options.ts";
 import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import type { OpenOptions } from "../opening/parts.ts";
-import { platform } from "../opening/platform.ts";
+import { platform } from "../opening/server_platform.ts";
 import { parseStoreLocation, storeIdentityOf, type StoreLocation } from "../opening/store_location.ts";
 import { ReloadRoutes } from "./reload_routes.ts";
 import { Generation, type OpenCore } from "./generation.ts";
@@ -23,14 +23,14 @@ export async function openReplaceable(
 ): Promise<ReloadRoutes> {
   const [first, options = {}] = given;
   refuseUnknown(KNOWN_OPTIONS.open, options);
-  if (given.length > 0 && platform().isNextBuild()) {
+  if (given.length > 0 && platform.isNextBuild()) {
     const placeholder = await Generation.open(MEMORY, {}, openCore);
     const openStore = new BuildStore(placeholder, () => Generation.open(parseStoreLocation(first), options, openCore));
     return new ReloadRoutes(openStore, placeholder);
   }
   const where = given.length === 0 ? MEMORY : parseStoreLocation(first);
   const openStore = openStoreNamed(storeIdentityOf(where));
-  const own = await openStore.open(() => Generation.open(where, options, openCore), platform().isNextProduction());
+  const own = await openStore.open(() => Generation.open(where, options, openCore), platform.isNextProduction());
   if (own !== undefined) return new ReloadRoutes(openStore, own);
   const { listen } = openStore.latest.options;
   if (where.is === "postgres" && options.listen !== listen) {

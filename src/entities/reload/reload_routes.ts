@@ -14,13 +14,13 @@ import type { AnyMessage } from "../../actor/message.ts";
 import { Delivery } from "../../keyed/delivery.ts";
 import { declarationCount } from "../../keyed/declarations.ts";
 import type { Kind } from "../../keyed/kind.ts";
-import type { EntitiesCore, KeysOptions, ProjectionArgs } from "../core.ts";
-import type { CoreRoutes, ListItem, ReadList } from "../routes.ts";
+import type { EntitiesCore, ProjectionArgs } from "../core.ts";
+import type { CoreRoutes } from "../routes.ts";
+import type { ListItem, ListRange, ReadList } from "../keyed/routes.ts";
 import type { Projection } from "../../durable/projection/projection.ts";
 import type { Mailboxes, Operation, OperationRoutes } from "../../keyed/routes.ts";
 import { kindOf } from "../../keyed/entity_id.ts";
 import type { IndexRange } from "../../durable/index/range.ts";
-import type { ListOptions } from "../../workflow/index/list.ts";
 import type { WorkflowOperation } from "../../workflow/run/operations.ts";
 import { throwWithOwnClass, withOwnClasses } from "./value_transfer.ts";
 import { DuplicateDeclarationCheck } from "./declared_twice.ts";
@@ -106,7 +106,10 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
 
   /** Returns a promise to wait for if a reload delays calls to this kind; see {@linkcode OpenStore.delayOf}. */
   delayOf(kind: string): Promise<void> | undefined {
-    return this.#isReleased ? undefined : this.#openStore.delayOf(kind);
+    if (this.#isReleased) return undefined;
+    const delay = this.#openStore.delayOf(kind);
+    // A schedule's address or an output's reader may predate a hot reload, and built-in kinds are hosted only on demand.
+    return delay ?? (kind.startsWith("cinema.") ? this.core.builtIns.found(kind) : undefined);
   }
 
   call<R>(kind: string, options: SendOptions | undefined, call: (target: Generation) => Promise<R>): Promise<R> {
@@ -125,10 +128,10 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
     return this.#hasOtherClasses(target) ? target.withOwnClasses(message) : message;
   }
 
-  async *list<O extends KeysOptions | ListOptions | IndexRange, T extends ListItem>(
+  async *list<O extends ListRange, T extends ListItem>(
     kind: Kind,
     options: O,
-    read: ReadList<O, T>,
+    read: ReadList<EntitiesCore, O, T>,
     wait?: SendOptions,
   ): AsyncIterableIterator<T> {
     let reading: { readonly on: Generation; readonly items: AsyncIterator<T> } | undefined;
@@ -153,7 +156,7 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
     return this.call(kindOf(entityId), options, (target) => {
       return this.replyFrom(
         target,
-        mailboxesOf(target, entityId).send(entityId, this.messageFor(target, message), options),
+        target.core.home.to(entityId).send(entityId, this.messageFor(target, message), options),
       );
     });
   }
@@ -162,14 +165,14 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
     return this.call(
       kindOf(entityId),
       options,
-      (target) => mailboxesOf(target, entityId).doSend(entityId, this.messageFor(target, message), options),
+      (target) => target.core.home.to(entityId).doSend(entityId, this.messageFor(target, message), options),
     );
   }
 
   trySend(entityId: string, message: AnyMessage): TrySendResult {
     const delay = this.delayOf(kindOf(entityId))?.catch(ignore("A call that can wait gets the error"));
     if (delay !== undefined) return "full";
-    return mailboxesOf(this.current, entityId).trySend(entityId, this.messageFor(this.current, message));
+    return this.current.core.home.to(entityId).trySend(entityId, this.messageFor(this.current, message));
   }
 
   async operate<O extends Operation>(entityId: string, operation: O, options?: SendOptions): Promise<unknown> {
@@ -233,14 +236,8 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
   }
 }
 
-function mailboxesOf({ core: { home, builtIns } }: Generation, entityId: string): Mailboxes {
-  // A schedule's address may predate a hot reload, and the new entities host built-in kinds only on demand.
-  if (entityId.startsWith("cinema.")) builtIns.found(kindOf(entityId));
-  return home.to(entityId);
-}
-
 /** The options that continue a list after `count` items. */
-function resumedOptions<O extends KeysOptions | ListOptions | IndexRange>(
+function resumedOptions<O extends ListRange>(
   options: O,
   last: ListItem | undefined,
   count: number,
@@ -249,7 +246,7 @@ function resumedOptions<O extends KeysOptions | ListOptions | IndexRange>(
   const position = typeof last === "string" ? last : "cursor" in last ? last.cursor : last.key;
   return {
     ...options,
-    ["index" in options && options.reverse ? "before" : "after"]: position,
+    ["index" in options && (options as IndexRange).reverse ? "before" : "after"]: position,
     limit: (options.limit ?? Infinity) - count,
   };
 }

@@ -6,7 +6,7 @@
 import { connect, isIPv6 } from "node:net";
 import type { Address } from "../../../remote/mod.ts";
 import { parseAddress, shown } from "../../../remote/spi.ts";
-import { StoreError } from "../spi.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import { textOf } from "../../actor/spi.ts";
 import { isEveryHost } from "../../../cluster/node/address.ts";
 import { formatAddress } from "../../../cluster/node/format_address.ts";

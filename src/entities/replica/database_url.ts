@@ -8,7 +8,7 @@ import process from "node:process";
 import type { ConnectionOptions } from "node:tls";
 import postgres from "postgres";
 import type { ConnectToOptions } from "../opening/platform.ts";
-import { DEFAULT_SCHEMA } from "../../store/postgres/schema/tables.ts";
+import { DEFAULT_SCHEMA } from "../../store/postgres/schema/schema_name.ts";
 import { ignore, systemClock, textOf, waitAtMost } from "../../actor/spi.ts";
 import { rootCertificate } from "./root_certificate.ts";
 

@@ -5,7 +5,7 @@
 
 import { isLoopback, parseAddress } from "../../../remote/spi.ts";
 import type { Leaseholder } from "../../store/postgres/replica_table.ts";
-import { StoreError } from "../spi.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import { textOf } from "../../actor/spi.ts";
 import { BUSY_GIVE_UP_MS } from "./limits.ts";
 import { needTunnel } from "./names.ts";

@@ -7,7 +7,7 @@
 import type { ActorSystem } from "../../../mod.ts";
 import { Dialler, parseAddress } from "../../../remote/spi.ts";
 import { CloseDeadline } from "../../keyed/close_deadline.ts";
-import { PostgresStore } from "../../durable/mod.ts";
+import { PostgresStore } from "../../store/postgres/store.ts";
 import type { PendingOpen } from "../opening/parts.ts";
 import { replicaTableOf } from "../../store/postgres/replica_table.ts";
 import { cellOf, ignore } from "../../actor/spi.ts";

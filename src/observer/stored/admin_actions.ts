@@ -103,7 +103,7 @@ async function backfill(body: Body, inventory: KindFinder): Promise<RepairProgre
   const name = query.required("schedule");
   const range = { from: new Date(from).toISOString(), to: new Date(to).toISOString() };
   const record = recorder(kind, "backfill", name, { schedule: name, ...range });
-  const keys = await kind.view.schedule(kind.name, name).backfill(new Date(from), new Date(to), TIMED)
+  const keys = await kind.view.schedule(workflow(kind.name), name).backfill(new Date(from), new Date(to), TIMED)
     .catch(record.failed);
   record.done({ runs: keys.length });
   return { ...ONE_CHANGED, keys };
@@ -114,7 +114,7 @@ async function deleteSchedule(body: Body, inventory: KindFinder): Promise<Repair
   const kind = await inventory.scheduledKind(query.required("kind"));
   const name = query.required("schedule");
   const record = recorder(kind, "delete-schedule", name, { schedule: name });
-  if (!await kind.view.schedule(kind.name, name).delete(TIMED).catch(record.failed)) {
+  if (!await kind.view.schedule(workflow(kind.name), name).delete(TIMED).catch(record.failed)) {
     const message = `Cannot delete the schedule ${quoted(name)} of ${quoted(kind.name)}: it does not exist`;
     throw new RouteError(409, withHint(message, straySpaceIn("name", name)));
   }

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { RuleTimes, SCHEDULED_RUNS_MAX, type ScheduleStatus } from "../../entities/spi.ts";
+import { RuleTimes, SCHEDULED_RUNS_MAX, type ScheduleStatus, workflow } from "../../entities/spi.ts";
 import { unixMs } from "../../actor/spi.ts";
 import { READ_TIMEOUT_MS } from "../limits.ts";
 import type { BackfillDocument } from "./documents.ts";
@@ -33,7 +33,7 @@ export async function planBackfill(inventory: KindFinder, query: RequestFields):
   if (from > to) throw new RouteError(400, `Cannot backfill ${range}: the range ends before it begins`);
   const refusal = (why: string, hint?: string) =>
     new RouteError(409, withHint(`Cannot backfill the schedule ${quoted(name)}: ${why}`, hint));
-  const status = await kind.view.schedule(kind.name, name).status({ timeout: READ_TIMEOUT_MS });
+  const status = await kind.view.schedule(workflow(kind.name), name).status({ timeout: READ_TIMEOUT_MS });
   if (status === undefined) throw refusal("it does not exist", straySpaceIn("name", name));
   const { timeZone, busy, next } = status;
   const times = new RuleTimes(status, timeZone).between(from, Math.min(to, now), SCHEDULED_RUNS_MAX + 1);

@@ -3,7 +3,13 @@
  * @module
  */
 
-import { type QueueDetails, type QueueStatus, type ScheduleStatus, WAITING_NAMED } from "../../entities/spi.ts";
+import {
+  type QueueDetails,
+  type QueueStatus,
+  type ScheduleStatus,
+  WAITING_NAMED,
+  workflow,
+} from "../../entities/spi.ts";
 import { EXCERPT_ROW_CHARS, READ_TIMEOUT_MS } from "../limits.ts";
 import { type Inventory, type ReachedKind, reachesQueue } from "./inventory.ts";
 import type { Disclosure } from "./disclosure.ts";
@@ -90,7 +96,10 @@ export async function listSchedules(
 
 /** The row of a schedule, or no row if it has just been deleted. */
 async function scheduleOf({ name: kind, view }: ReachedKind, name: string, shown: Disclosure): Promise<ScheduleRow[]> {
-  const status: (ScheduleStatus & Pick<ScheduleRow, "waitingKeys">) | undefined = await view.schedule(kind, name)
+  const status: (ScheduleStatus & Pick<ScheduleRow, "waitingKeys">) | undefined = await view.schedule(
+    workflow(kind),
+    name,
+  )
     .status({ timeout: READ_TIMEOUT_MS, ...{ [WAITING_NAMED]: WAITING_KEYS_MAX } });
   if (status === undefined) return [];
   const { cron, every, from, until, timeZone, busy, missed, isPaused, next, last, waiting, waitingKeys, skipped } =

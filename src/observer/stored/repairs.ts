@@ -119,9 +119,9 @@ async function repairSchedule({ name: kind, view }: ReachedKind, body: unknown):
   const name = query.required("schedule");
   const reasons = { pause: "it is already paused", resume: "it is not paused", trigger: "its last run has not ended" };
   const unless = chosen(reasons, action, "a schedule");
-  const outcome = await view.schedule(kind, name)[action as keyof typeof reasons]();
+  const outcome = await view.schedule(workflow(kind), name)[action as keyof typeof reasons]();
   if (!outcome) {
-    const why = await view.schedule(kind, name).status() === undefined ? "it does not exist" : unless;
+    const why = await view.schedule(workflow(kind), name).status() === undefined ? "it does not exist" : unless;
     const message = `Cannot ${action} the schedule ${quoted(name)}: ${why}`;
     throw new RouteError(409, withHint(message, straySpaceIn("name", name)));
   }

@@ -9,7 +9,7 @@
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import type { CarriedStates } from "../../keyed/actors/carried_states.ts";
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { KeyedContext } from "../../keyed/router.ts";
 import type { KeyLocks } from "../../keyed/actors/key_locks.ts";
 import { PERIOD_POLL_MS } from "../limits.ts";
 import type { EndedKey, PageRequest, PeriodResponses, Successor } from "../protocol/period_requests.ts";
@@ -27,7 +27,7 @@ const LARGE_STATE_SENDS_MAX = 5;
 type StateOffer = "open" | "done" | "outdated";
 
 export interface ClosedPeriodOptions {
-  readonly context: RouterContext;
+  readonly context: KeyedContext;
   readonly locks: KeyLocks;
   readonly states: CarriedStates | undefined;
   /** With a store, the epoch of the period's claim. */

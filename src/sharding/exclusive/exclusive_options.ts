@@ -3,13 +3,13 @@
  * @module
  */
 
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { KeyedContext } from "../../keyed/router.ts";
 import type { Ownership } from "../ownership/ownership.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import type { Peers } from "../protocol/peers.ts";
 
 export interface ExclusiveOptions {
-  readonly context: RouterContext;
+  readonly context: KeyedContext;
   readonly peers: Peers;
   readonly ownership: Ownership;
   /** The number of shards per kind. */

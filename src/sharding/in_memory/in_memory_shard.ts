@@ -4,7 +4,7 @@
  */
 
 import type { SendOptions } from "../../actor/addr.ts";
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { KeyedContext } from "../../keyed/router.ts";
 import type { ExclusiveActors } from "../../keyed/actors/exclusive_actors.ts";
 import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { Operation } from "../../keyed/routes.ts";
@@ -40,12 +40,12 @@ export class InMemoryShard implements LocalShard {
    */
   forwardingDone: Promise<unknown> | undefined;
   readonly #period: ShardPeriod;
-  readonly #context: RouterContext;
+  readonly #context: KeyedContext;
   readonly #lease: ShardLease;
 
   /** Starts the actors of this shard that are listed in the kind's `always` option. */
   constructor(
-    context: RouterContext,
+    context: KeyedContext,
     kind: InMemoryKind,
     isHere: (key: string) => boolean,
     lease: ShardLease,

@@ -8,7 +8,7 @@
  * @module
  */
 
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
+import type { KeyedContext } from "../../keyed/router.ts";
 import type { ShardLease } from "../in_memory/in_memory_shard.ts";
 import type { OwnershipPeriod } from "../exclusive/ownership_period.ts";
 import type { PeriodPeers } from "../exclusive/period_peers.ts";
@@ -20,7 +20,7 @@ import type { ShardedKind } from "../routing/sharded_kind.ts";
 
 /** What the parts of sharding on one node share. */
 export interface Sharding {
-  readonly context: RouterContext;
+  readonly context: KeyedContext;
   readonly peers: Peers;
   /** The number of shards per kind. */
   readonly shards: number;

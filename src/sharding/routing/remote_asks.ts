@@ -9,7 +9,6 @@ import { MessageError, MessageRefusedError } from "../../actor/errors/message_er
 import type { AskOptions } from "../../actor/peers.ts";
 import type { BlockedSender } from "../../actor/runtime/sending/sender.ts";
 import { overloadError, OwnerLostError } from "../../keyed/errors.ts";
-import type { LoadShedder } from "../../durable/actor/load_shedder.ts";
 import { OVERLOAD } from "../../keyed/limits.ts";
 import { returnedAskErrors } from "../../keyed/actors/loaded_actors.ts";
 import { newClaimId } from "../../keyed/claim_id.ts";
@@ -46,12 +45,12 @@ export class RemoteAsks {
   /** See {@linkcode AskOptions.bufferedSenders}. */
   readonly bufferedSenders: Set<BlockedSender> = new Set();
   readonly #clock: Clock;
-  readonly #loadShedder: LoadShedder;
+  readonly #loadShedder: { refusedCalls: number };
   readonly #loads: Map<string, NodeLoad> = new Map();
   readonly #senderId: string = newClaimId().slice(0, 16);
   #callCount = 0;
 
-  constructor(clock: Clock, workload: LoadShedder) {
+  constructor(clock: Clock, workload: { refusedCalls: number }) {
     this.#clock = clock;
     this.#loadShedder = workload;
   }

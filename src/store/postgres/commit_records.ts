@@ -21,7 +21,7 @@ import {
 import { TRANSACTION_TIMEOUT_GRACE_MS } from "../limits.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { DURABLE_COMMIT_SQL, START_TIME } from "./schema/sql.ts";
-import { inSchema } from "./schema/tables.ts";
+import { inSchema } from "./schema/schema_name.ts";
 import { literal, noTransactionError, UserTransaction, withAdvice } from "./transaction.ts";
 
 const NOW_SQL = "(extract(epoch from clock_timestamp()) * 1000)::bigint";

@@ -15,7 +15,7 @@ import type { StatementResult } from "./pool.ts";
 import { compareByShard, type RequestBatcher } from "./requests.ts";
 import * as sql from "./statements.ts";
 import { faultOf, type StatementFault, storeError } from "./store_error.ts";
-import { inSchema } from "./schema/tables.ts";
+import { inSchema } from "./schema/schema_name.ts";
 
 /** The maximum number of shards in one commit statement. */
 const SHARDS_MAX = 1_000;

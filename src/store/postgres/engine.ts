@@ -25,7 +25,7 @@ import type { ResponseOrigin } from "./timelines.ts";
 import { PostgresShard } from "./shard.ts";
 import type { ShardChanges } from "./schema/shard_function.ts";
 import * as sql from "./statements.ts";
-import { inSchema } from "./schema/tables.ts";
+import { inSchema } from "./schema/schema_name.ts";
 
 /** A statement's parameter. */
 type StatementValue = string | number | null;

@@ -11,7 +11,8 @@ import type { PostgresRow } from "./client.ts";
 import type { StatementRunner } from "./statement_runner.ts";
 import { FUNCTIONS_5 } from "./schema/format_5.ts";
 import { repairFunctions, repairSequence } from "./repairs.ts";
-import { inSchema, REQUIRED_OBJECTS, shardIdOf } from "./schema/tables.ts";
+import { REQUIRED_OBJECTS, shardIdOf } from "./schema/tables.ts";
+import { inSchema } from "./schema/schema_name.ts";
 
 /** The store to check, whose tables are already migrated to the required format. */
 export interface OpenedTables {

@@ -12,7 +12,7 @@ import { PostgresEngine } from "./engine.ts";
 import { checkIntegrity, type IntegrityFindings } from "./integrity.ts";
 import { checkTableOptions, type PostgresTablesOptions } from "./schema/script.ts";
 import { findTables, prepareTables, type UpgradeWait } from "./setup.ts";
-import { DEFAULT_SCHEMA } from "./schema/tables.ts";
+import { DEFAULT_SCHEMA } from "./schema/schema_name.ts";
 
 /** The default timeout: longer than a server takes to restart. */
 const TIMEOUT_MS = 10_000;

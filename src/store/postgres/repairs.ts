@@ -7,7 +7,8 @@
 import type { StatementRunner } from "./statement_runner.ts";
 import { PACKET_FUNCTION } from "./schema/packet_script.ts";
 import { SEQUENCE_BEHIND, storeError } from "./store_error.ts";
-import { inSchema, REQUIRED_OBJECTS } from "./schema/tables.ts";
+import { REQUIRED_OBJECTS } from "./schema/tables.ts";
+import { inSchema } from "./schema/schema_name.ts";
 
 /** Rewrites the function bodies to reference their current schema. Replacing a function keeps its grants. */
 const RENAME_IN_FUNCTIONS = `do $repair$

@@ -14,7 +14,7 @@ import type { ShardChanges } from "./schema/shard_function.ts";
 import * as sql from "./statements.ts";
 import { isCausedByData } from "./store_error.ts";
 import type { ResponseOrigin } from "./timelines.ts";
-import { inSchema } from "./schema/tables.ts";
+import { inSchema } from "./schema/schema_name.ts";
 
 /** A result row: its metadata columns, and its payload text if it has one. */
 export interface ResultRow<Fields> {

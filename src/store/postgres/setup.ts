@@ -13,7 +13,8 @@ import { SHARD_HASH } from "../../keyed/shard_of.ts";
 import type { StatementRunner } from "./statement_runner.ts";
 import { createSchemaSql, migrationFrom, type PostgresTablesOptions } from "./schema/script.ts";
 import { INSUFFICIENT_PRIVILEGE, LOCK_TIMEOUT, type StatementFault, storeError } from "./store_error.ts";
-import { DEFAULT_SCHEMA, FORMAT_VERSION, inSchema } from "./schema/tables.ts";
+import { FORMAT_VERSION } from "./schema/tables.ts";
+import { DEFAULT_SCHEMA, inSchema } from "./schema/schema_name.ts";
 import { UPGRADE_STORE_IN_USE } from "./schema/upgrade.ts";
 
 /** How many times a migration is attempted while others hold locks on the tables. Each attempt waits for a second. */

@@ -6,7 +6,7 @@
  */
 
 import { base64Of } from "../../values/built_ins.ts";
-import { inSchema } from "./schema/tables.ts";
+import { inSchema } from "./schema/schema_name.ts";
 
 /**
  * An open PostgreSQL transaction of your own: the argument of `sql.begin()` of `npm:postgres`, a client of `npm:pg`

@@ -5,16 +5,11 @@
 
 import type { AnyMessage } from "../../actor/message.ts";
 import { declared } from "../../keyed/declarations.ts";
-import {
-  checkKindName,
-  isWorkflow,
-  type JsonSafe,
-  type Kind,
-  type MessagesCheck,
-  type Workflow,
-} from "../../keyed/kind.ts";
-import { type KnownOptions, refuseMisplaced, refuseUnknown } from "../../base/options/check_options.ts";
+import { checkKindName, type JsonSafe, type Kind, type MessagesCheck, type Workflow } from "../../keyed/kind.ts";
+import { refuseMisplaced } from "../../base/options/check_options.ts";
 import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { ENGINE } from "../carried_engine.ts";
+import * as engine from "../engine.ts";
 import type { WorkflowContext } from "./code.ts";
 
 /**
@@ -94,35 +89,9 @@ export function workflow<I, R = void, M extends AnyMessage = never>(
 ): Workflow<I, R, M>;
 export function workflow(name: string, code?: unknown, misplaced?: unknown): Kind {
   refuseMisplaced("workflow()", misplaced ?? code, HOST_HINTS);
-  const kind = { name: checkKindName(name), "~workflow": true };
+  const kind = { name: checkKindName(name), "~workflow": true, [ENGINE]: engine };
   // The second argument may be an index, as in `names.map(workflow)`.
   return declared(typeof code === "function" ? { ...kind, code } : kind);
 }
 
 const HOST_HINTS = Object.fromEntries(KNOWN_OPTIONS.workflow.names.map((name) => [name, `{ ${name} } in host()`]));
-
-/**
- * The code and the options of a kind, from the arguments that follow it in `host` or `checkHistories`.
- *
- * @throws {TypeError} If a kind that was declared with its code is given another function, or an option is not `known`.
- */
-export function codeAndOptions(
-  kind: Kind,
-  first: unknown,
-  second: unknown,
-  known: KnownOptions = isWorkflow(kind) ? KNOWN_OPTIONS.workflow : KNOWN_OPTIONS.actor,
-): [code: unknown, options: object] {
-  const { name, code } = kind as Partial<WorkflowWithCode<never>> & Kind;
-  if (code === undefined || !("~workflow" in kind)) {
-    refuseUnknown(known, second);
-    return [first, second ?? {}];
-  }
-  if (typeof first === "function") {
-    throw new TypeError(`Cannot give "${name}" other code: it was declared with its own, so pass only the options`);
-  }
-  refuseUnknown(known, first);
-  refuseMisplaced("The argument after the options", second);
-  // The stored runs of such a kind are strict, whether or not they have the flag `beganStrict`.
-  const options: { readonly strict?: unknown } = first ?? {};
-  return [code, { ...options, strict: options.strict ?? true }];
-}

@@ -79,9 +79,6 @@ export class HeldError extends Error {
   }
 }
 
-/** The prefix of a hold's reason when the code throws an ordinary error outside a step. */
-export const CODE_FAILED = "its code has failed";
-
 /** A nondeterminism error: the commands that the code issues in a replay differ from those in its history. */
 export class MismatchError<R = unknown> extends HeldError {
   /** Private, so that a log of the error does not print it. */

@@ -15,18 +15,18 @@ import { endOfPause, type QueueOverrides } from "../../workflow/queue/options.ts
 import { checkOverrides, limitNamesOf, limitText, type Patch, shownOverrides } from "../../workflow/queue/overrides.ts";
 import { type QueueMessage, QUEUES } from "../../workflow/queue/queue_actor.ts";
 import { HostedWorkflowKind } from "../../workflow/run/hosted_workflow_kind.ts";
-import type { EntitiesCore } from "../../entities/core.ts";
+import type { EngineHost } from "../engine.ts";
 
 /** The options of `pauseQueue`. */
 type PauseOptions = GroupOptions & { readonly until?: Date | number | undefined };
 
 /** Validates the calls on the queues of one `Entities`, sends them, and reports those that change something. */
 export class QueueControls {
-  readonly #core: EntitiesCore;
+  readonly #core: EngineHost;
   /** The routes through which changes are sent. */
   readonly #routes: Routes;
 
-  constructor(core: EntitiesCore, routes: Routes = core.home) {
+  constructor(core: EngineHost, routes: Routes = core.home) {
     this.#core = core;
     this.#routes = routes;
   }

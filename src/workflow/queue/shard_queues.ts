@@ -15,7 +15,7 @@ export function isQueueOperation(operation: Operation): operation is QueueOperat
 
 export function queuesIn(shard: Shard): ShardQueues {
   // `Shard` declares this object with a narrower type.
-  return shard.queues as ShardQueues;
+  return (shard.queues ??= new ShardQueues(shard)) as ShardQueues;
 }
 
 /** Starts a dispatcher for each queue of a shard that is used, and ends them with the shard. */
@@ -23,10 +23,11 @@ export class ShardQueues {
   readonly #shard: Shard;
   readonly #dispatchers: Map<string, Dispatcher> = new Map();
   readonly #statusReaders: Map<string, StatusReader> = new Map();
-  #isClosed = false;
+  #isClosed: boolean;
 
   constructor(shard: Shard) {
     this.#shard = shard;
+    this.#isClosed = shard.hasStoppedDeliveries;
   }
 
   /** Returns the dispatcher of a kind's queue, and starts it if necessary. A closing shard has none. */

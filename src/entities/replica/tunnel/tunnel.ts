@@ -6,7 +6,7 @@
  */
 
 import type { Connection } from "../../../../remote/mod.ts";
-import { StoreError } from "../../spi.ts";
+import { StoreError } from "../../../keyed/errors.ts";
 import type { PacketTable } from "../../../store/postgres/packet_table.ts";
 import { type Clock, ignore, onAbort, Reports, sleep, textOf, waitAtMost } from "../../../actor/spi.ts";
 import { GONE_MS, LAST_PACKETS_MS, PACKET_LIFE_MS, TUNNEL_RETRY_MS } from "../limits.ts";

@@ -8,7 +8,8 @@ import { SHARD_HASH } from "../../../keyed/shard_of.ts";
 import { commitFunction } from "./commit_function.ts";
 import { PACKET_SCRIPT } from "./packet_script.ts";
 import { readFunction } from "./read_function.ts";
-import { DEFAULT_SCHEMA, FORMAT_VERSION, FORMATS, inSchema } from "./tables.ts";
+import { FORMAT_VERSION, FORMATS } from "./tables.ts";
+import { DEFAULT_SCHEMA, inSchema } from "./schema_name.ts";
 import { upgradeSql } from "./upgrade.ts";
 
 /** The maximum number of shards per kind. Each costs a row, and memory on the node that owns it. */

@@ -13,14 +13,6 @@ import { FORMAT_4 } from "./format_4.ts";
 import { FORMAT_5, FUNCTIONS_5 } from "./format_5.ts";
 import { FORMAT_6 } from "./format_6.ts";
 
-/** The schema that statements name, unless {@linkcode inSchema} puts another one in its place. */
-export const DEFAULT_SCHEMA = "cinema";
-
-/** Rewrites SQL to use the tables in `schema`. */
-export function inSchema(text: string, schema: string): string {
-  return text.replaceAll(`${DEFAULT_SCHEMA}.`, `"${schema.replaceAll('"', '""')}".`);
-}
-
 /**
  * The statements that make format 1 in an empty schema, then those that migrate each format to the next. A change of
  * the tables adds an entry; those before it stay as they are.

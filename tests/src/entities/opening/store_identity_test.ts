@@ -2,7 +2,6 @@
 
 import { assertEquals } from "@std/assert";
 import { resolve } from "node:path";
-import "../../../../src/entities/opening/server_platform.ts";
 import { parseStoreLocation, storeIdentityOf } from "../../../../src/entities/opening/store_location.ts";
 import { needs } from "../../../support/permissions.ts";
 

@@ -9,7 +9,7 @@ import { needs } from "../../../support/permissions.ts";
 const isGranted = needs("read", "write", "run");
 
 async function libraryAt(root: string) {
-  const entries = ["mod.ts", "src/durable/mod.ts", "src/entities/opening/platform.ts", "src/base/clock.ts"];
+  const entries = ["mod.ts", "src/durable/mod.ts", "src/entities/opening/server_platform.ts", "src/base/clock.ts"];
   return Object.assign({}, ...await Promise.all(entries.map((entry) => import(root + entry))));
 }
 
@@ -80,14 +80,14 @@ async function load(library: any, path: string, beforeHosting?: Promise<void>) {
 function test(name: string, isProduction: boolean, fn: (path: string, warnings: string[]) => Promise<void>): void {
   Deno.test(name, async () => {
     const [warnings, { warn }] = [[] as string[], console];
-    const platforms = [first, second].map((library) => [library, library.platform()]);
+    const platforms = [first, second].map((library) => [library.platform, { ...library.platform }]);
     console.warn = (text) => warnings.push(text);
-    for (const [library, real] of platforms) library.setPlatform({ ...real, isNextProduction: () => isProduction });
+    for (const [platform] of platforms) platform.isNextProduction = () => isProduction;
     try {
       await inFolder((folder) => fn(`${folder}/app.db`, warnings));
     } finally {
       console.warn = warn;
-      for (const [library, real] of platforms) library.setPlatform(real);
+      for (const [platform, real] of platforms) Object.assign(platform, real);
     }
   });
 }

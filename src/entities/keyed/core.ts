@@ -1,0 +1,192 @@
+/**
+ * The implementation behind the `Entities` of actors by key: the registry of hosted kinds, and their shared services.
+ * @module
+ */
+
+import type { SendOptions } from "../../actor/addr.ts";
+import { CinemaError } from "../../actor/errors/errors.ts";
+import { ENTITIES_CLOSED } from "../../actor/runtime/reporting/disposal.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import type { ActorSystem } from "../../actor/system.ts";
+import type { DurableEvent } from "../../keyed/events.ts";
+import type { Kind } from "../../keyed/kind.ts";
+import { CloseDeadline } from "../../keyed/close_deadline.ts";
+import { EventLoop } from "../../keyed/event_loop.ts";
+import type { KeyedContext, KeyedRouter, RunningKey } from "../../keyed/router.ts";
+import { loadedKeys } from "../../keyed/actors/loaded_keys.ts";
+import { type AnyActor, InMemoryKind, type InMemoryOptions } from "../../keyed/actors/in_memory_kind.ts";
+import type { EntityNode } from "../../sharding/protocol/peers.ts";
+import { markSubclassesStale } from "../../keyed/value/rejections.ts";
+import type * as Sharding from "../../sharding/sharded_router.ts";
+import { closeInStages, type ShutdownOptions } from "./closing.ts";
+import { durableStoresOf } from "../inspection/inspection.ts";
+import { EventReporter } from "./reporter.ts";
+import { findRunning, listRunning } from "./running.ts";
+import { LocalRouter } from "../../keyed/local_router.ts";
+import type { KeyRange } from "../../keyed/key_range.ts";
+import { OnDemand } from "../../base/waiting/on_demand.ts";
+
+/** Options for {@linkcode Entities.open}. */
+export interface KeyedOptions {
+  /**
+   * The cluster node through which this process shares the actors with other processes. The nodes that host a kind
+   * divide its keys among themselves, and each node can reach all of them.
+   *
+   * @default {no node, so all actors run in this process}
+   */
+  readonly node?: EntityNode | undefined;
+}
+
+/** Options for {@linkcode Entities.keys} and {@linkcode Entities.running}. */
+export interface KeysOptions {
+  /**
+   * Lists only keys that begin with this string.
+   *
+   * @default {""}
+   */
+  readonly prefix?: string;
+  /**
+   * Lists only keys after this one in code point order, such as the last key of the previous page.
+   *
+   * @default {from the first key}
+   */
+  readonly after?: string | undefined;
+  /**
+   * The maximum number of keys.
+   *
+   * @default {Infinity}
+   */
+  readonly limit?: number;
+}
+
+/** Cluster sharding, which only a program with a node needs. */
+export const sharding: OnDemand<typeof Sharding> = new OnDemand(() => import("../../sharding/sharded_router.ts"));
+
+/**
+ * Runs in-memory kinds on one system and node. The methods that mirror {@linkcode Entities} are documented there. The
+ * caller may be another copy of this library, so any logic that depends on class identity belongs here.
+ */
+export class KeyedCore {
+  readonly system: ActorSystem;
+  readonly node: EntityNode | undefined;
+  /** Whether other nodes may host kinds that this process does not. */
+  readonly isClustered: boolean;
+  /** The kinds that this process hosts. */
+  readonly hosted: Map<string, Kind> = new Map();
+  readonly eventLoop: EventLoop;
+  readonly reporter: EventReporter;
+  readonly deadline: CloseDeadline;
+  /** Locates and runs the actors. It is set by `open`. Other copies of the library read it under the name `home`. */
+  home!: KeyedRouter;
+  /** How far the program's ordinary actors have got in the first stage of `close`. */
+  ownActors: "finishing" | "finished" | "unfinished" = "finished";
+  #closing: Promise<void> | undefined;
+
+  protected constructor(system: ActorSystem, node: EntityNode | undefined) {
+    // A hot reload may have replaced the program's classes since earlier entities were opened, so the subclasses that
+    // were recorded then may be outdated.
+    markSubclassesStale();
+    this.system = system;
+    this.node = node;
+    this.isClustered = node !== undefined;
+    this.deadline = new CloseDeadline(system.clock);
+    this.eventLoop = new EventLoop(system.clock);
+    this.reporter = new EventReporter(system);
+  }
+
+  static async open(system: ActorSystem, { node }: KeyedOptions): Promise<KeyedCore> {
+    const core = new KeyedCore(system, node);
+    core.home = await core.openInMemory({ ...core.sharedContext(), ...WITHOUT_FEEDS });
+    return core;
+  }
+
+  /** Reports an event. */
+  emit(event: DurableEvent): void {
+    if (event.kind === "committed" || event.kind === "shard-given-up") this.deadline.progressed();
+    this.reporter.emit(event);
+  }
+
+  async *keys(kind: Kind, { prefix = "", after, limit = Infinity }: KeysOptions): AsyncIterableIterator<string> {
+    if (!(limit >= 0)) throw new RangeError(`Cannot list ${limit} keys: the limit must be a number >= 0`);
+    yield* this.keysIn(kind.name, { prefix, after, limit });
+  }
+
+  /** Whether `close` was called. */
+  get isClosing(): boolean {
+    return this.#closing !== undefined;
+  }
+
+  /** Whether a kind is hosted here, or may be on another node. */
+  reaches(kind: string): boolean {
+    return this.isClustered || this.hosted.has(kind);
+  }
+
+  hostInMemory(kind: Kind, make: (key: string) => AnyActor, options: InMemoryOptions<AnyMessage>): void {
+    this.checkOpen("host a kind");
+    this.checkNotHosted(kind.name);
+    const hosting = new InMemoryKind(kind.name, make, options);
+    this.hosted.set(kind.name, hosting);
+    this.home.hostInMemory(hosting);
+  }
+
+  running(kind: Kind, options: KeysOptions & SendOptions): AsyncIterableIterator<RunningKey> {
+    return listRunning(this, kind, options);
+  }
+
+  locate(kind: Kind, key: string, options: SendOptions): Promise<RunningKey | undefined> {
+    return findRunning(this, kind, key, options);
+  }
+
+  checkOpen(action: string): void {
+    if (this.isClosing && this.ownActors !== "finishing") throw new CinemaError(`Cannot ${action}: ${ENTITIES_CLOSED}`);
+  }
+
+  close(options: ShutdownOptions): Promise<void> {
+    return this.#closing ??= closeInStages(this, options);
+  }
+
+  /** Runs stages 1 to 7 of `closing.ts`. `workMs` is the time for running work, if the close waits for that. */
+  async closeActors(_workMs: number | undefined): Promise<void> {
+    await this.home.close();
+    this.reporter.events.close();
+  }
+
+  protected keysIn(kind: string, range: KeyRange): AsyncIterableIterator<string> {
+    return loadedKeys(() => this.home.inMemoryActors(kind) ?? [], range, this.system.clock);
+  }
+
+  protected checkNotHosted(kind: string): void {
+    if (!this.hosted.has(kind)) return;
+    throw new TypeError(
+      `Cannot host "${kind}" twice. If hot reload has run this code again, host the kind in the module that calls ` +
+        "Entities.open(pathOrUrl), and do not keep the entities on globalThis",
+    );
+  }
+
+  /** The services for the router that do not depend on the features of the entry point. */
+  protected sharedContext(): Omit<Sharding.ShardedContext, keyof typeof WITHOUT_FEEDS> {
+    const { system, eventLoop, deadline } = this;
+    const emit = (event: DurableEvent): void => this.emit(event);
+    const stores = durableStoresOf(system);
+    return { system, clock: system.clock, emit, eventLoop, deadline, showOwners: (read) => stores.addSharded(read) };
+  }
+
+  /** Opens the router for entities without a store. */
+  protected async openInMemory(context: Sharding.ShardedContext): Promise<KeyedRouter> {
+    if (this.node === undefined) return new LocalRouter(context);
+    const { ShardedRouter } = sharding.loaded ?? await sharding.load(context.clock);
+    return ShardedRouter.open(context, this.node);
+  }
+}
+
+/** Nobody can subscribe to the actors of these entities, so a gateway on another node gets an error. */
+const WITHOUT_FEEDS: Pick<KeyedContext, "feeds" | "features"> = {
+  feeds: { close(): void {} },
+  features: {
+    changes: { changed(): void {}, moved(): void {} },
+    operate(_actors, entityId): Promise<never> {
+      const remedy = 'its node must import Entities from "@cinema/cinema/durable"';
+      return Promise.reject(new TypeError(`Cannot watch or query /${entityId}: ${remedy}`));
+    },
+  },
+};

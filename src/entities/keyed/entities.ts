@@ -1,0 +1,358 @@
+/**
+ * The public entry point for hosting in-memory actors, and addressing them by kind and key.
+ * @module
+ */
+
+import type { Handlers, Spawnable } from "../../actor/actor.ts";
+import type { SendOptions } from "../../actor/addr.ts";
+import { checkNumber } from "../../base/options/check_number.ts";
+import type { AnyMessage } from "../../actor/message.ts";
+import type { ActorSystem } from "../../actor/system.ts";
+import { refuseUnknown } from "../../base/options/check_options.ts";
+import type { DurableEvent } from "../../keyed/events.ts";
+import { checkKey, type Entity, type Kind } from "../../keyed/kind.ts";
+import { type AtOptions, EntityAddress, type EntityRef, REQUEST_HASH } from "../../keyed/entity_ref.ts";
+import type { InMemoryOptions, Movable } from "../../keyed/actors/in_memory_kind.ts";
+import type { RunningKey } from "../../keyed/router.ts";
+import type { ReplicaNode } from "../opening/replica_node.ts";
+import { entityIdOf } from "../../keyed/entity_id.ts";
+import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { KeyedCore, type KeyedOptions, type KeysOptions } from "./core.ts";
+import { fixedKeyedRoutes, type KeyedRoutes } from "./routes.ts";
+
+/** Options for {@linkcode Entities.close}. */
+export interface CloseOptions {
+  /**
+   * The grace period for running steps and async handlers, in milliseconds. No new steps start during it. Steps that
+   * exceed it are aborted, and run again in the next process.
+   *
+   * The system's ordinary actors finish their work first, in up to half of this time, or 5 s if the option is omitted.
+   * With `Infinity`, they get 5 s, and more while their mailboxes shrink. In-memory actors by key get the rest of this
+   * time to stop and save, or 10 s if the option is omitted and you passed your own system.
+   *
+   * Stored tells and timers whose async handlers have not started by then are also left to the next process. If you
+   * passed your own `ActorSystem` to `open` and omit this option, those already in a mailbox are handled first.
+   *
+   * @default {10_000, or 0 if you passed your own system to `open`}
+   */
+  readonly timeout?: number | undefined;
+}
+
+/**
+ * The runtime for actors by key. Create it with {@linkcode Entities.open}, register each _kind_ (a named type of actor)
+ * with {@linkcode Entities.hostInMemory}, and address an actor with {@linkcode Entities.at}.
+ *
+ * Each actor is started by its first message, and stops when it is idle. In a cluster, the nodes that host a kind share
+ * its keys. The `Entities` of `@cinema/cinema/durable` extends this class.
+ */
+export class Entities implements AsyncDisposable {
+  readonly #routes: KeyedRoutes;
+
+  /** @ignore */
+  protected constructor(routes: KeyedRoutes) {
+    this.#routes = routes;
+  }
+
+  /**
+   * Starts the runtime on an `ActorSystem`, which you must close yourself, after the entities.
+   *
+   * @param system The system in which the actors run.
+   * @param options In a cluster, this process's node. The code for sharding is loaded only with a node.
+   * @throws {TypeError} If `system` is not an `ActorSystem`, or `node` is not a `ClusterNode`.
+   */
+  static async open(system: ActorSystem, options: KeyedOptions = {}): Promise<Entities> {
+    if (typeof system?.spawn !== "function") {
+      throw new TypeError(`Cannot open entities: pass an ActorSystem. For a path or a URL, use ${DURABLE_ENTITIES}`);
+    }
+    refuseUnknown({ call: "open()", names: ["node"], instead: { store: DURABLE_ENTITIES } }, options);
+    return new Entities(fixedKeyedRoutes(await KeyedCore.open(system, options)));
+  }
+
+  /**
+   * The system in which the actors run. Ordinary actors can be spawned in it too.
+   *
+   * @example
+   * ```ts
+   * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+   * import { Entities } from "@cinema/cinema/keyed";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Greeter extends MethodActor {
+   *   greet(): string {
+   *     return "Hello";
+   *   }
+   * }
+   *
+   * await using system = new ActorSystem();
+   * await using entities = await Entities.open(system);
+   * assertEquals(await ask(entities.system.spawn(() => new Greeter())).greet(), "Hello");
+   * ```
+   */
+  get system(): ActorSystem {
+    return this.#routes.lasting.system;
+  }
+
+  /**
+   * This process's cluster node, or `undefined` if `open` received neither a PostgreSQL URL nor a `node`.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * await using entities = await Entities.open();
+   * const replicas = entities.node?.members.length ?? 1; // only a postgres:// URL makes a node
+   * assertEquals(replicas, 1);
+   * ```
+   */
+  get node(): ReplicaNode | undefined {
+    return this.#routes.lasting.node as ReplicaNode | undefined;
+  }
+
+  /**
+   * A new stream of operational events, such as failed steps and held workflows. It ends when the entities are closed.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   *
+   * await using entities = await Entities.open();
+   * const logged = entities.events.pipeTo(new WritableStream({ write: (event) => console.log(event) }));
+   * await entities.close();
+   * await logged;
+   * ```
+   */
+  get events(): ReadableStream<DurableEvent | { readonly kind: "missed"; readonly count: number }> {
+    return this.#routes.lasting.reporter.events.subscribe();
+  }
+
+  /**
+   * Registers a kind of ordinary actor that is addressed by key, such as a cache, a rate limiter or a room. Nothing is
+   * stored: an actor loses its state when it is unloaded or its process ends. To keep the state, use
+   * `host` of `@cinema/cinema/durable`.
+   *
+   * With a store, a node keeps a key until its actor has drained its mailbox, and a node that was suspended for longer
+   * than its lease delivers no more messages by key to its actors. In a cluster without a store, two actors of one key
+   * can overlap when a node joins or leaves. That includes the singletons of the option `always`. The option
+   * `exclusive` prevents overlaps, unless a node that still runs is declared down, or starts apart from the others.
+   *
+   * Messages may contain addresses, and replies may contain addresses and streams; see {@linkcode ReplicaNode.expose}.
+   * A message by key takes no stream: let the actor return `ctx.address`, and send the stream to that.
+   *
+   * @param kind The kind, from {@linkcode entity}.
+   * @param make Creates the actor for a key. With the option `handover`, its optional second parameter is the state.
+   * @param options The options of `spawn`, and the keys whose actors always run.
+   * @throws {TypeError} If the kind is already hosted.
+   * @throws {RangeError} If an option is out of range.
+   *
+   * @example
+   * ```ts
+   * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+   * import { Entities, entity } from "@cinema/cinema/keyed";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Limiter extends MethodActor {
+   *   #left = 1;
+   *   take(): boolean {
+   *     return this.#left-- > 0;
+   *   }
+   * }
+   * const Limiters = entity<Limiter>("limiter");
+   *
+   * await using system = new ActorSystem();
+   * await using entities = await Entities.open(system);
+   * entities.hostInMemory(Limiters, () => new Limiter());
+   * const limiter = ask(entities.at(Limiters, "192.0.2.7"));
+   * assertEquals([await limiter.take(), await limiter.take()], [true, false]);
+   * ```
+   */
+  hostInMemory<M extends AnyMessage, O extends AnyMessage = never, F = never>(
+    kind: Entity<M> & { readonly "~own"?: (m: O) => O },
+    // This is a union, so that a test double which declares only the first form still compiles.
+    make:
+      | ((key: string) => Spawnable<M> & Handlers<M>)
+      // The state is inferred from `F`. A second parameter here would change the types of existing factories.
+      | (((key: string) => Spawnable<M> & Handlers<M>) & F)
+      | ([O] extends [never] ? never : NoInfer<(key: string) => Spawnable<O> & Handlers<O>>),
+    options: InMemoryOptions<
+      M,
+      F extends (...args: never) => infer A ? A : unknown,
+      [F] extends [never] ? unknown : F extends (...args: infer P) => unknown ? Movable<P[1]> : undefined
+    > = {},
+  ): void {
+    this.#routes.host(kind, (core) => core.hostInMemory(kind, make as never, options as never));
+  }
+
+  /**
+   * Returns the address of an actor, without starting it. The actor is created by its first message.
+   *
+   * @param kind The kind, from {@linkcode entity}.
+   * @param key The id of the actor within its kind, such as a user id.
+   * @param options With `idempotencyKey`, a call is resent after a lost connection.
+   * @returns An address to pass to `ask` or `tell`.
+   * @throws {TypeError | RangeError} Unless the key is a well-formed string of at most 1,000 characters without `\0`.
+   */
+  at<M extends AnyMessage>(kind: Entity<M>, key: string, options?: AtOptions): EntityRef<M> {
+    this.checkAt(kind, options);
+    const hash = (options as { readonly [REQUEST_HASH]?: string } | undefined)?.[REQUEST_HASH];
+    return EntityAddress.of(this.#routes.actors, entityIdOf(kind.name, checkKey(key)), options?.idempotencyKey, hash);
+  }
+
+  /**
+   * Lists the keys of a kind's actors that have a stored state, in code point order, without loading the actors. Keys
+   * are read in pages, so an actor that is created or deleted meanwhile may or may not appear.
+   *
+   * For an in-memory kind, it lists the actors that run in this process. A long listing lets other work run, and may
+   * skip the actors that end meanwhile, so finish it before you close the entities. For the whole cluster, use
+   * {@linkcode Entities.running}.
+   *
+   * @param kind The kind, from {@linkcode entity}.
+   * @param options A key prefix, and pagination.
+   * @throws {RangeError} If the limit is not a number >= 0.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Counter extends DurableMethodActor<{ total: number }> {
+   *   add(): number {
+   *     return ++this.state.total;
+   *   }
+   * }
+   * const Counters = entity<Counter>("counter");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Counters, () => new Counter({ total: 0 }));
+   * await ask(entities.at(Counters, "visits")).add();
+   * assertEquals(await Array.fromAsync(entities.keys(Counters, { prefix: "v" })), ["visits"]);
+   * ```
+   */
+  keys(kind: Kind, options: KeysOptions = {}): AsyncIterableIterator<string> {
+    refuseUnknown(KNOWN_OPTIONS.keys, options);
+    return this.#routes.list(kind, options, (core, rest) => core.keys(kind, rest));
+  }
+
+  /**
+   * Finds out whether a key of an in-memory kind runs anywhere in the cluster. It starts no actor, and keeps none from
+   * being idle. Like a message, it waits while the key's shard moves, so a key that moves with `handover` is found.
+   *
+   * @param kind A kind that is hosted with {@linkcode Entities.hostInMemory}, on any node.
+   * @param key The key.
+   * @param options A timeout, which is that of an ask by default, and a signal.
+   * @returns The key and its node, or undefined if it has no actor. An actor that is starting or stopping counts.
+   * @throws {AskTimeoutError} If the key's node does not answer in time, or no node hosts the kind.
+   * @throws {MailboxClosedError} If these entities have closed.
+   * @throws {TypeError} If the kind is durable or a workflow, or is not hosted here and there is no `node`.
+   *
+   * @example
+   * ```ts
+   * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+   * import { Entities, entity } from "@cinema/cinema/keyed";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Room extends MethodActor {
+   *   open(): void {}
+   * }
+   * const Rooms = entity<Room>("room");
+   *
+   * await using system = new ActorSystem();
+   * await using entities = await Entities.open(system);
+   * entities.hostInMemory(Rooms, () => new Room());
+   * await ask(entities.at(Rooms, "lobby")).open();
+   * assertEquals(await entities.locate(Rooms, "loby"), undefined);
+   * assertEquals((await entities.locate(Rooms, "lobby"))?.key, "lobby");
+   * ```
+   */
+  async locate(kind: Kind, key: string, options: SendOptions = {}): Promise<RunningKey | undefined> {
+    return await this.#routes.call(kind.name, options, ({ core }) => core.locate(kind, key, options));
+  }
+
+  /**
+   * Lists the keys of an in-memory kind that run in the cluster, in code point order, with their nodes. A key that runs
+   * throughout appears exactly once, even if it moves with `handover`. One that starts or ends meanwhile may or
+   * may not appear. No node's keys are left out: the listing fails instead, as {@linkcode Entities.locate} does.
+   *
+   * @param kind A kind that is hosted with {@linkcode Entities.hostInMemory}, on any node.
+   * @param options A key prefix, pagination, a signal, and a timeout for each page of some thousand keys.
+   * @returns The keys with their nodes. Errors are thrown by the iteration, and not by this call.
+   * @throws {RangeError} If the limit is not a number >= 0.
+   *
+   * @example
+   * ```ts
+   * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+   * import { Entities, entity } from "@cinema/cinema/keyed";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Room extends MethodActor {
+   *   open(): void {}
+   * }
+   * const Rooms = entity<Room>("room");
+   *
+   * await using system = new ActorSystem();
+   * await using entities = await Entities.open(system);
+   * entities.hostInMemory(Rooms, () => new Room());
+   * await ask(entities.at(Rooms, "lobby")).open();
+   * assertEquals(await Array.fromAsync(entities.running(Rooms), ({ key }) => key), ["lobby"]);
+   * ```
+   */
+  running(kind: Kind, options: KeysOptions & SendOptions = {}): AsyncIterableIterator<RunningKey> {
+    return this.#routes.list(kind, options, (core, rest) => core.running(kind, rest), options);
+  }
+
+  /**
+   * Shuts down gracefully: waits up to `timeout` for the work of the system's ordinary actors, running steps and
+   * async handlers. Then the in-memory actors move or stop, while durable actors still take their saves. Last, the
+   * durable actors drain their mailboxes, commit their changes, and move or stop. Later messages are rejected.
+   *
+   * A system, store or node that `open` created is closed too; one that you passed in stays open. Repeated calls return
+   * the same promise.
+   *
+   * `timeout` is not a hard deadline. These waits can follow it, and they add up:
+   *
+   * - PostgreSQL and other nodes: until a second passes without progress. Giving up is logged, and loses no
+   *   acknowledged write. If you passed your own system, this limit applies only with an explicit `timeout`.
+   * - Projections, async handlers and ordinary actors: about 5 s each, plus 5 s for each handler that is still queued.
+   *   On PostgreSQL, async handlers get 15 s.
+   * - In-memory actors: the rest of `timeout`, but at least 3 s, and then their stop timeouts.
+   * - A shard that moves to another node: up to three times `handlerTimeout`, until its async handlers have ended, and
+   *   until forwarded asks have their replies.
+   * - `trySend` messages that are still queued for other nodes: 1 s.
+   *
+   * @param options The grace period; see {@linkcode CloseOptions.timeout}.
+   * @throws {RangeError} If the timeout is not a number >= 0.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   *
+   * const entities = await Entities.open();
+   * await entities.close({ timeout: 30_000 }); // steps and async handlers get 30 s to finish
+   * ```
+   */
+  close(options: CloseOptions = {}): Promise<void> {
+    refuseUnknown(KNOWN_OPTIONS.close, options);
+    const { timeout } = options;
+    if (timeout !== undefined) checkNumber("timeout", timeout, { orInfinity: true });
+    return this.#routes.close(timeout);
+  }
+
+  /** Calls {@linkcode Entities.close}. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  /**
+   * Validates the options of `at`.
+   *
+   * @ignore
+   */
+  protected checkAt(kind: Kind, options: AtOptions | undefined): void {
+    if (options !== undefined) refuseUnknown(KNOWN_OPTIONS.at, options);
+    this.#routes.addressed?.(kind);
+    if (options?.idempotencyKey !== undefined) checkKey(options.idempotencyKey);
+  }
+}
+
+const DURABLE_ENTITIES = 'the Entities of "@cinema/cinema/durable"';
