@@ -226,7 +226,7 @@ export type MethodMessage<A, K extends keyof A & string> =
       : string extends keyof F ? F
       : "runLater" extends keyof F ? { "~uncallable": `${K}() gets its context second: write ${K}(_: object, ctx)` }
       : "type" extends keyof F
-        ? { "~uncallable": `${K}() cannot take a field 'type', which holds the name of the method` }
+        ? { "~uncallable": `${K}() cannot take a field 'type': wrap such an object, as in { payload }` }
       : F
     : never)
   // A mapped key leads an editor to the method only if its constraint is exactly `keyof A`. This is not a `Pick`,

@@ -26,8 +26,7 @@ export function methodOf(
     const isPlain = prototype === Object.prototype || !prototype || !Object.getPrototypeOf(prototype);
     if (isPlain && !("type" in fields)) return to.send({ type, ...fields }, options);
     const not = isPlain || fields === null ? "" : `, not an instance of ${fields.constructor?.name}`;
-    return Promise.reject(
-      new TypeError(`Cannot call ${type}(): pass one plain object without "type"${not}${hint(type, fields)}`),
-    );
+    const remedy = hint(type, fields) || (isPlain ? ", or wrap it: { payload }" : "");
+    return Promise.reject(new TypeError(`Cannot call ${type}(): pass one plain object without "type"${not}${remedy}`));
   };
 }

@@ -31,7 +31,7 @@ async function passOn(schema: string, fields: object, options: protobuf.IConvers
 }
 
 const REFUSAL = 'Cannot call take(): pass one plain object without "type", not an instance of';
-const ADVICE = "Convert it with its type's toObject(message, { defaults: true }), because { ...message } loses";
+const ADVICE = "Convert it with its type's toObject(message, { defaults: true })";
 
 test("ask() and tell() refuse a protobuf message with the advice to call toObject()", async () => {
   await using system = new ActorSystem();

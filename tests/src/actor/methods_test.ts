@@ -122,6 +122,19 @@ Deno.test("the error for an invalid ask() argument names the argument's class", 
   await assertRejects(() => pet.update("Rex" as never), TypeError, "not an instance of String");
 });
 
+Deno.test("the error for a payload with a field `type` says to wrap it, and a wrapped one arrives whole", async () => {
+  class Hooks extends MethodActor {
+    handle({ payload }: { payload: { type: string } }): string {
+      return payload.type;
+    }
+  }
+  await using system = new ActorSystem();
+  const hooks = ask(system.spawn(() => new Hooks()));
+  const payload = { type: "invoice.paid" };
+  await assertRejects(() => hooks.handle(payload as never), TypeError, 'without "type", or wrap it: { payload }');
+  assertEquals(await hooks.handle({ payload }), "invoice.paid");
+});
+
 Deno.test("a method wrapper called without an argument gets {} only if it declares a parameter", async () => {
   const ownDefaults = ({ limit = 10 }: { limit?: number }) => limit;
   const wholeDefault = ({ limit }: { limit?: number } = { limit: 5 }) => limit;

@@ -39,14 +39,13 @@ export class MethodCaller {
   }
 }
 
-/** The remedy for a refused argument. For a message of protobufjs, a spread would be the wrong one. */
+/** The remedy for a refused argument. For a message of protobufjs, a spread would lose the fields that are 0 or empty. */
 function hintOf(type: string, fields: unknown): string {
   if (ADDRESS_METHODS.includes(type)) return ". Use the address, not what ask() or tell() returns";
   const { name, decode, toObject } = Object(fields).constructor ?? {};
   if (typeof decode !== "function" || typeof toObject !== "function") return "";
   // The class of a reflection type has no name.
-  return `${name ? "" : "a protobuf type"}. Convert it with its type's toObject(message, { defaults: true }), ` +
-    "because { ...message } loses the fields that are 0, false or empty";
+  return `${name ? "" : "a protobuf type"}. Convert it with its type's toObject(message, { defaults: true })`;
 }
 
 /** The error for a wrong address. The `id` of a {@linkcode MethodCaller} is a method, so its error names the remedy. */
