@@ -39,7 +39,7 @@ export class MethodCaller {
   }
 }
 
-/** The remedy for a refused argument. For a message of protobufjs, a spread would lose the fields that are 0 or empty. */
+/** The remedy for a refused argument. A spread would lose the fields of a protobuf message that are 0 or empty. */
 function hintOf(type: string, fields: unknown): string {
   if (ADDRESS_METHODS.includes(type)) return ". Use the address, not what ask() or tell() returns";
   const { name, decode, toObject } = Object(fields).constructor ?? {};
