@@ -9,7 +9,7 @@ import { shardOf } from "../keyed/shard_of.ts";
 import { keyOf, kindOf } from "../keyed/entity_id.ts";
 import type { RunningKeys } from "./in_memory/running_keys.ts";
 import type { Balancer } from "./ownership/balancer.ts";
-import type { Sharding } from "./ownership/ownership.ts";
+import type { Sharding } from "./ownership/sharding.ts";
 import type { PeerResponse } from "./protocol/peer_response.ts";
 import type { PeerRequest } from "./protocol/peers.ts";
 import { logLostTell } from "./routing/lost_tells.ts";

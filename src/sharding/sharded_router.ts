@@ -10,7 +10,7 @@ import type { ClockTimer } from "../base/clock.ts";
 import { ignore } from "../base/waiting/ignore.ts";
 import { runtimeOf } from "../actor/system.ts";
 import type { IncomingCall } from "../actor/peers.ts";
-import type { KeyedContext } from "../keyed/router.ts";
+import type { KeyedContext, KeyedRouter } from "../keyed/router.ts";
 import { InMemoryKind } from "../keyed/actors/in_memory_kind.ts";
 import type { LoadedActors } from "../keyed/actors/loaded_actors.ts";
 import { forOwnActors } from "../keyed/actors/retiring.ts";
@@ -19,7 +19,8 @@ import { shardOf } from "../keyed/shard_of.ts";
 import { entityIdOf, keyOf, kindOf } from "../keyed/entity_id.ts";
 import { Balancer } from "./ownership/balancer.ts";
 import { GossipOwnership } from "./ownership/gossip_ownership.ts";
-import type { Ownership, Sharding, ShardOwners } from "./ownership/ownership.ts";
+import type { Ownership, ShardOwners } from "./ownership/ownership.ts";
+import type { Sharding } from "./ownership/sharding.ts";
 import { MoveWaits } from "./routing/move_waits.ts";
 import { IncomingRequests } from "./incoming_requests.ts";
 import { InMemoryShard } from "./in_memory/in_memory_shard.ts";
@@ -73,7 +74,7 @@ interface OwnershipChoice<O> {
 }
 
 /** Locates and runs actors by key whose shards are spread over several nodes. */
-export class ShardedRouter<O extends Ownership = Ownership> {
+export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRouter {
   readonly isShared = true;
   readonly running: RunningKeys;
   protected readonly ownership: O;

@@ -16,7 +16,7 @@ import {
   workflow,
   type WorkflowContext,
 } from "../../src/durable/mod.ts";
-import { DORMANT_AFTER_MS } from "../../src/sharding/limits.ts";
+import { DORMANT_AFTER_MS } from "../../src/durable/leases/limits.ts";
 import { distantStore, interceptedStore } from "../../src/testing/intercepted_store.ts";
 import { ManualClock, SeededRandom } from "../../src/testing/spi.ts";
 import { RestartingStore } from "../src/sharding/restarting_store.ts";

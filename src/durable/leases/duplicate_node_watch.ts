@@ -9,7 +9,7 @@ import type { Semaphore } from "../../base/waiting/semaphore.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
 import { LEASE_MS } from "../../keyed/limits.ts";
 import type { Lease } from "../../store/shared_store.ts";
-import { DUPLICATE_BEATS_MIN } from "../../sharding/limits.ts";
+import { DUPLICATE_BEATS_MIN } from "./limits.ts";
 
 /** A period during which another process sends heartbeats under this node's id. */
 interface DuplicatePeriod {

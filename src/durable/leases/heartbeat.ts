@@ -16,7 +16,7 @@ import type { Claim } from "../../store/store.ts";
 import { warnIfSetBack } from "../../store/store_time.ts";
 import { DuplicateNodeWatch } from "./duplicate_node_watch.ts";
 import { Housekeeper } from "./housekeeper.ts";
-import { DATABASE_RESTART_WINDOW_MS } from "../../sharding/limits.ts";
+import { DATABASE_RESTART_WINDOW_MS } from "./limits.ts";
 import type { Peers } from "../../sharding/protocol/peers.ts";
 import { type MemberUids, UnlistedMembers } from "./unlisted_members.ts";
 

@@ -5,10 +5,10 @@
 
 import type { Clock } from "../../base/clock.ts";
 import { sleep } from "../../base/waiting/delay.ts";
-import type { CommitWriter } from "../../durable/actor/gate.ts";
+import type { CommitWriter } from "../actor/gate.ts";
 import { ShardLostError } from "../../keyed/errors.ts";
 import { HEARTBEAT_MS } from "../../keyed/limits.ts";
-import type { Shard } from "../../durable/shard/shard.ts";
+import type { Shard } from "../shard/shard.ts";
 import type { Batch } from "../../store/batch.ts";
 import type { SharedShard } from "../../store/shared_store.ts";
 import type { Claim, Commit } from "../../store/store.ts";

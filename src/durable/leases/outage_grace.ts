@@ -8,7 +8,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { Heartbeat } from "./heartbeat.ts";
-import { OUTAGE_GRACE } from "../../sharding/limits.ts";
+import { OUTAGE_GRACE } from "./limits.ts";
 import type { Peers } from "../../sharding/protocol/peers.ts";
 import { grantsGrace, type LeaseStatus, leaseStatusOf } from "./outage_grace_rules.ts";
 

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { OUTAGE_GRACE } from "../../sharding/limits.ts";
+import { OUTAGE_GRACE } from "./limits.ts";
 
 /**
  * What a node may do with its shards.

@@ -5,7 +5,7 @@
 
 import { MailboxClosedError } from "../../actor/errors/message_errors.ts";
 import { StoreError } from "../../keyed/errors.ts";
-import { inUseError } from "../../durable/shard/entity_router.ts";
+import { inUseError } from "../shard/entity_router.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import { newClaimId } from "../../keyed/claim_id.ts";
 import type { EntityNode, Peers } from "../../sharding/protocol/peers.ts";

@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { RouterContext } from "../../durable/shard/entity_router.ts";
-import type { Hosting } from "../../durable/shard/features.ts";
+import type { RouterContext } from "../shard/entity_router.ts";
+import type { Hosting } from "../shard/features.ts";
 import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import type { Balancer } from "../../sharding/ownership/balancer.ts";

@@ -14,8 +14,8 @@
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { ShardLease } from "../../sharding/in_memory/in_memory_shard.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";
-import type { LeasedSharding } from "../../durable/leases/stored.ts";
-import type { Suspensions } from "../../sharding/ownership/ownership.ts";
+import type { LeasedSharding } from "./stored.ts";
+import type { Suspensions } from "../../sharding/exclusive/exclusive_options.ts";
 import { lastUsedEpoch } from "../../sharding/exclusive/exclusive_shards.ts";
 import type { OwnershipPeriod } from "../../sharding/exclusive/ownership_period.ts";
 import type { PeriodPeers } from "../../sharding/exclusive/period_peers.ts";

@@ -7,7 +7,7 @@ import { ignore } from "../../base/waiting/ignore.ts";
 import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
 import { isUnawaited } from "../../keyed/delivery.ts";
 import { NotStoredError } from "../../keyed/errors.ts";
-import type { SharedShardHost } from "../../durable/shard/shard.ts";
+import type { SharedShardHost } from "../shard/shard.ts";
 import { IN_FLIGHT_WAIT_MS } from "../../sharding/limits.ts";
 import type { Peers } from "../../sharding/protocol/peers.ts";
 import { messageTaskOf, operationTaskOf } from "../../sharding/routing/shard_task.ts";

@@ -15,13 +15,13 @@ import { ignore } from "../../base/waiting/ignore.ts";
 import type { ShardLostError } from "../../keyed/errors.ts";
 import type { LoadedActors } from "../../keyed/actors/loaded_actors.ts";
 import type { Operation } from "../../keyed/routes.ts";
-import type { Shard } from "../../durable/shard/shard.ts";
-import { INDEX_KIND } from "../../durable/index/layout.ts";
+import type { Shard } from "../shard/shard.ts";
+import { INDEX_KIND } from "../index/layout.ts";
 import type { SharedShard } from "../../store/shared_store.ts";
 import type { Claim } from "../../store/store.ts";
 import { AT_START } from "../../store/turn.ts";
 import { entityIdOf, kindOf } from "../../keyed/entity_id.ts";
-import { DORMANT_AFTER_MS, WAKE_AHEAD_MS } from "../../sharding/limits.ts";
+import { DORMANT_AFTER_MS, WAKE_AHEAD_MS } from "../leases/limits.ts";
 import type { LocalShard } from "../../sharding/placement/own_shards.ts";
 
 export interface LazyShardOptions {

@@ -13,13 +13,14 @@ import { runtimeOf } from "../../actor/system.ts";
 import type { ShardLostError } from "../../keyed/errors.ts";
 import { HEARTBEAT_MS } from "../../keyed/limits.ts";
 import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
-import type { Shard } from "../../durable/shard/shard.ts";
+import type { Shard } from "../shard/shard.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
 import type { Claim } from "../../store/store.ts";
+import type { Suspending } from "../../sharding/exclusive/exclusive_options.ts";
 import type { PeriodPeers } from "../../sharding/exclusive/period_peers.ts";
 import { SuspendedShards } from "../leases/suspended_shards.ts";
 import { OwnerReads } from "./owner_reads.ts";
-import { PROJECTION_STOP_WAIT_MS } from "../../sharding/limits.ts";
+import { PROJECTION_STOP_WAIT_MS } from "../leases/limits.ts";
 import { Claims, versionOf } from "../ownership/claims.ts";
 import { runningShard, workflowsOf } from "../ownership/local_shards.ts";
 import { NonMemberDetector } from "../ownership/non_member_detector.ts";
@@ -29,15 +30,15 @@ import { ShardFence } from "../ownership/shard_fence.ts";
 import { ShardReconciler } from "../ownership/shard_reconciler.ts";
 import type { LocalShard, OwnedElsewhere, TakeOptions } from "../../sharding/placement/own_shards.ts";
 import type { ShardedProjection } from "../projection/sharded_projection.ts";
-import type { ShardLoans } from "../../durable/work_stealing/shard_loans.ts";
-import type { LeasedSharding } from "../../durable/leases/stored.ts";
+import type { ShardLoans } from "../work_stealing/shard_loans.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
 import type { LeaseRequest } from "../../sharding/protocol/peers.ts";
 
 /** A redirect repeats what the store has said, and only a later claim changes that. */
 export const LEASE_REDIRECTS: RedirectRules = { lifetimeMs: Infinity, isFromAnyNode: true, outlivesHosts: true };
 
 /** Claims shards in a store, and moves them gradually. */
-export class LeaseOwnership implements Ownership {
+export class LeaseOwnership implements Ownership, Suspending {
   readonly name = "store";
   readonly redirects: RedirectRules = LEASE_REDIRECTS;
   readonly claimWaitsFor = "the store or a shard's move";

@@ -5,12 +5,12 @@
 
 import { ignore } from "../../base/waiting/ignore.ts";
 import { runtimeOf } from "../../actor/system.ts";
-import type { EntityRouter, StuckInInbox } from "../../durable/shard/entity_router.ts";
-import { type Hosting, isHostedWorkflow } from "../../durable/shard/features.ts";
+import type { EntityRouter, RouterContext, StuckInInbox } from "../shard/entity_router.ts";
+import { type Hosting, isHostedWorkflow } from "../shard/features.ts";
 import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
-import type { Projection, ProjectionSpec } from "../../durable/projection/projection.ts";
-import type { Shard } from "../../durable/shard/shard.ts";
-import { InboxReader } from "../../durable/inbox/reader.ts";
+import type { Projection, ProjectionSpec } from "../projection/projection.ts";
+import type { Shard } from "../shard/shard.ts";
+import { InboxReader } from "../inbox/reader.ts";
 import type { Inbox } from "../../store/inbox.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import type { KeyRange } from "../../keyed/key_range.ts";
@@ -23,11 +23,10 @@ import type { EntityNode } from "../../sharding/protocol/peers.ts";
 import { createStandaloneNode } from "../leases/single_node.ts";
 import type { Relay } from "../relay.ts";
 import { type RoutedSharding, type ShardedContext, ShardedRouter } from "../../sharding/sharded_router.ts";
-import { Heartbeat } from "../../durable/leases/heartbeat.ts";
+import { Heartbeat } from "../leases/heartbeat.ts";
 import { LeaseOwnership } from "./lease_ownership.ts";
-import { OutageGrace } from "../../durable/leases/outage_grace.ts";
-import type { LeasedSharding } from "../../durable/leases/stored.ts";
-import type { RouterContext } from "../shard/entity_router.ts";
+import { OutageGrace } from "../leases/outage_grace.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
 
 /** The services that `Entities` provides to a {@linkcode LeasedRouter}. */
 export interface LeasedContext extends RouterContext, Omit<ShardedContext, keyof RouterContext> {

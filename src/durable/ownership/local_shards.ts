@@ -3,9 +3,9 @@
  * @module
  */
 
-import type { CommitGate } from "../../durable/actor/gate.ts";
-import type { ShardWorkflows } from "../../durable/shard/features.ts";
-import { Shard } from "../../durable/shard/shard.ts";
+import type { CommitGate } from "../actor/gate.ts";
+import type { ShardWorkflows } from "../shard/features.ts";
+import { Shard } from "../shard/shard.ts";
 import { LazyShard } from "./lazy_shard.ts";
 import type { LocalShard } from "../../sharding/placement/own_shards.ts";
 

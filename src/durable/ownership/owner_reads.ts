@@ -4,7 +4,7 @@
  */
 
 import type { SharedStore } from "../../store/shared_store.ts";
-import type { ClaimedShards, OwnerRead, OwnerReader } from "../../sharding/in_memory/running_search.ts";
+import type { ClaimedShards, OwnerRead, OwnerReader } from "../../sharding/ownership/ownership.ts";
 
 /** Reads the owners of one kind's shards, one read at a time. */
 export class OwnerReads implements OwnerReader {

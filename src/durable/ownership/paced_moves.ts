@@ -6,10 +6,10 @@
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import type { LeasedSharding } from "../../durable/leases/stored.ts";
-import { PROJECTION_STOP_WAIT_MS } from "../../sharding/limits.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
+import { PROJECTION_STOP_WAIT_MS } from "../leases/limits.ts";
 import { shardsToGiveUp } from "../../sharding/placement/placement.ts";
-import { isTiedToWorker, mayReturn } from "../../durable/work_stealing/loan_rule.ts";
+import { isTiedToWorker, mayReturn } from "../work_stealing/loan_rule.ts";
 import { runningShard, workflowsOf } from "./local_shards.ts";
 import { PostponedMoves } from "./postponed_moves.ts";
 

@@ -7,8 +7,8 @@ import type { Clock } from "../../base/clock.ts";
 import { addNew } from "../../base/data/add_new.ts";
 import { writeLog } from "../../base/log.ts";
 import { formatSteps } from "../../keyed/event_loop.ts";
-import type { ShardWorkflows } from "../../durable/shard/features.ts";
-import { STUCK_SHARD_MS, STUCK_SHARD_WARNING_MS } from "../../sharding/limits.ts";
+import type { ShardWorkflows } from "../shard/features.ts";
+import { STUCK_SHARD_MS, STUCK_SHARD_WARNING_MS } from "../leases/limits.ts";
 
 const LOG_STAGES = [
   { afterMs: STUCK_SHARD_MS, level: "info" },

@@ -3,10 +3,10 @@
  * @module
  */
 
-import type { HostedWorkflow, JobLoan, ShardLoad } from "../../durable/shard/features.ts";
+import type { HostedWorkflow, JobLoan, ShardLoad } from "../shard/features.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
-import { ShardLoans } from "../../durable/work_stealing/shard_loans.ts";
-import type { LeasedSharding } from "../../durable/leases/stored.ts";
+import { ShardLoans } from "../work_stealing/shard_loans.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
 import { claimHolder, workflowsOf } from "./local_shards.ts";
 import type { PostponedMoves } from "./postponed_moves.ts";
 

@@ -4,15 +4,15 @@
  */
 
 import { ShardLostError } from "../../keyed/errors.ts";
-import { isHostedWorkflow } from "../../durable/shard/features.ts";
+import { isHostedWorkflow } from "../shard/features.ts";
 import { INBOX_KIND } from "../../store/inbox.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";
-import { HEARTBEATS_PER_RECONCILE } from "../../sharding/limits.ts";
+import { HEARTBEATS_PER_RECONCILE } from "../leases/limits.ts";
 import { InMemoryShard } from "../../sharding/in_memory/in_memory_shard.ts";
 import type { LocalShard } from "../../sharding/placement/own_shards.ts";
 import { shardsToTake } from "../../sharding/placement/placement.ts";
 import type { ShardedKind } from "../../sharding/routing/sharded_kind.ts";
-import type { LeasedSharding } from "../../durable/leases/stored.ts";
+import type { LeasedSharding } from "../leases/stored.ts";
 import { claimHolder } from "./local_shards.ts";
 
 /** The shards of a kind that this node had when it queried the store, and the ownership rows that came back. */

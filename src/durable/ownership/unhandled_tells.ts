@@ -4,11 +4,11 @@
  */
 
 import { Semaphore } from "../../base/waiting/semaphore.ts";
-import type { TellLookup } from "../../durable/actor/entity_host.ts";
+import type { TellLookup } from "../actor/entity_host.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import { idOf, type TellId } from "../../keyed/tell_id.ts";
 import { keyOf, kindOf } from "../../keyed/entity_id.ts";
-import { CACHED_TELL_IDS_MAX } from "../../sharding/limits.ts";
+import { CACHED_TELL_IDS_MAX } from "../leases/limits.ts";
 
 /**
  * Checks whether a tell to this shard is still unhandled. A tell is redelivered after a timeout or a shard move. The

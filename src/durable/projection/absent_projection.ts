@@ -6,7 +6,7 @@
 import { CinemaError } from "../../actor/errors/errors.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
-import { PROJECTION_ABSENT_MS } from "../../sharding/limits.ts";
+import { PROJECTION_ABSENT_MS } from "../leases/limits.ts";
 import type { Peers } from "../../sharding/protocol/peers.ts";
 
 export interface AbsentProjectionOptions {

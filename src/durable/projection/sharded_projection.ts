@@ -11,17 +11,12 @@ import { Sleeper, waitAtMost } from "../../base/waiting/delay.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
 import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
-import type {
-  Projection,
-  ProjectionSpec,
-  ProjectionStatus,
-  RunningProjection,
-} from "../../durable/projection/projection.ts";
-import type { Shard } from "../../durable/shard/shard.ts";
+import type { Projection, ProjectionSpec, ProjectionStatus, RunningProjection } from "./projection.ts";
+import type { Shard } from "../shard/shard.ts";
 import { RETRY } from "../../keyed/limits.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import { AbsentProjection } from "./absent_projection.ts";
-import { PROJECTION_ABSENT_MS, PROJECTION_BATCHES_MAX } from "../../sharding/limits.ts";
+import { PROJECTION_ABSENT_MS, PROJECTION_BATCHES_MAX } from "../leases/limits.ts";
 import type { Peers } from "../../sharding/protocol/peers.ts";
 
 /** The backoff for polling the projection cursor of a shard that is not on this node. */

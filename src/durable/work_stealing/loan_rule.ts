@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { ShardLoad } from "../../durable/shard/features.ts";
-import { LOAN_POLL_MS, LOAN_WAIT } from "../../sharding/limits.ts";
+import type { ShardLoad } from "../shard/features.ts";
+import { LOAN_POLL_MS, LOAN_WAIT } from "../leases/limits.ts";
 
 /**
  * Selects the shards to lend to a node that can run `capacity` more steps. Shards with the highest total wait go first,

@@ -18,8 +18,8 @@ import type { Clock, ClockTimer } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { warnOnce } from "../../base/log.ts";
 import { LEASE_MS } from "../../keyed/limits.ts";
-import type { JobLoan, PermitUse, ShardLoad } from "../../durable/shard/features.ts";
-import { LOAN_ARRIVAL_MS, LOAN_OFFER_RESEND_MS, LOAN_OFFERS_MAX, LOAN_POLL_MS } from "../../sharding/limits.ts";
+import type { JobLoan, PermitUse, ShardLoad } from "../shard/features.ts";
+import { LOAN_ARRIVAL_MS, LOAN_OFFER_RESEND_MS, LOAN_OFFERS_MAX, LOAN_POLL_MS } from "../leases/limits.ts";
 import { shardsToLend, shardToLendJobFrom } from "./loan_rule.ts";
 import type { LoanMessage, Peers } from "../../sharding/protocol/peers.ts";
 

@@ -17,14 +17,13 @@ import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import { logWhileStuck, STUCK_MS } from "../../keyed/actors/stuck_waits.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
 import { InMemoryShard, type ShardLease } from "../in_memory/in_memory_shard.ts";
-import type { ExclusiveOptions } from "./exclusive_options.ts";
+import type { ExclusiveOptions, Suspensions } from "./exclusive_options.ts";
 import type { LocalShard, OwnedElsewhere } from "../placement/own_shards.ts";
 import type { PeerResponse } from "../protocol/peer_response.ts";
 import type { ClaimRef, OwnedShards, PeriodRef, PeriodRequest } from "../protocol/period_requests.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import { OwnershipPeriod } from "./ownership_period.ts";
 import { type OwnershipPoll, PeriodPeers, SILENT_MEMBER_MS } from "./period_peers.ts";
-import type { Suspensions } from "../ownership/ownership.ts";
 
 /** How many unused claims a node remembers per shard. A shard rarely has more than a few in a row. */
 const UNUSED_CLAIMS_MAX = 32;

@@ -18,11 +18,10 @@ import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import { logWhileStuck } from "../../keyed/actors/stuck_waits.ts";
 import { newClaimId } from "../../keyed/claim_id.ts";
 import { PERIOD_POLL_MS } from "../limits.ts";
-import type { ExclusiveOptions } from "./exclusive_options.ts";
+import type { ExclusiveOptions, Suspensions } from "./exclusive_options.ts";
 import type { PeriodRef, Successor } from "../protocol/period_requests.ts";
 import { ClosedPeriod } from "./closed_period.ts";
 import type { PeriodPeers } from "./period_peers.ts";
-import type { Suspensions } from "../ownership/ownership.ts";
 import type { ShardLease } from "../in_memory/in_memory_shard.ts";
 
 /**

@@ -17,6 +17,7 @@ import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Sleeper } from "../../base/waiting/delay.ts";
 import { MessageError } from "../../actor/errors/message_errors.ts";
 import { durableKindError } from "../../keyed/running_errors.ts";
+import type { ClaimedShards, OwnerReader } from "../ownership/ownership.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import type { Peers, RunningKeysRequest, RunningKeysResponse } from "../protocol/peers.ts";
 import type { RunningKeysResponder } from "./running_responder.ts";
@@ -32,29 +33,6 @@ const BLAME_ATTEMPT_AFTER_MS = 500;
 
 /** The key in `#blockingReasons` for a reason that concerns no particular node. */
 const NO_NODE = "";
-
-/** The shards that have ever been claimed, each with its present owner. */
-export type ClaimedShards = ReadonlyMap<number, string | undefined>;
-
-/** One read of the store. The reads of a kind are numbered in the order in which they begin. */
-export interface OwnerRead {
-  readonly number: number;
-  readonly claimed: Promise<ClaimedShards>;
-}
-
-/** Reads the claims of one kind's shards. */
-export interface OwnerReader {
-  /**
-   * How many reads have started. A read whose number is higher than this count starts later, so its result is not
-   * stale.
-   */
-  readonly startedCount: number;
-  /**
-   * Returns a read whose number is higher than `number`, and schedules one if necessary. An earlier read could miss a
-   * claim that the caller already knows of.
-   */
-  after(number: number): OwnerRead;
-}
 
 /** The services that a {@linkcode RunningSearch} uses. */
 export interface SearchContext {

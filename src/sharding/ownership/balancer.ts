@@ -13,7 +13,8 @@ import { ExclusiveShards } from "../exclusive/exclusive_shards.ts";
 import { InMemoryShard, type ShardLease } from "../in_memory/in_memory_shard.ts";
 import { BACKGROUND_MOVES_MAX } from "../limits.ts";
 import type { LocalShard, OwnedElsewhere } from "../placement/own_shards.ts";
-import type { Ownership, Sharding } from "./ownership.ts";
+import type { Ownership } from "./ownership.ts";
+import type { Sharding } from "./sharding.ts";
 import { ShardMoves } from "./shard_moves.ts";
 
 /** Claims and releases shards, so that this node owns those that the placement assigns to it. */

@@ -10,7 +10,8 @@ import type { ShardLease } from "../in_memory/in_memory_shard.ts";
 import type { LocalShard, OwnedElsewhere } from "../placement/own_shards.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import type { Balancer } from "./balancer.ts";
-import type { Ownership, RedirectRules, Sharding, ShardOwners } from "./ownership.ts";
+import type { Ownership, RedirectRules, ShardOwners } from "./ownership.ts";
+import type { Sharding } from "./sharding.ts";
 
 /**
  * A redirect only reflects its sender's placement, which may be outdated. One from a node that is not thought to own

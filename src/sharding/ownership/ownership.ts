@@ -8,27 +8,9 @@
  * @module
  */
 
-import type { KeyedContext } from "../../keyed/router.ts";
-import type { ShardLease } from "../in_memory/in_memory_shard.ts";
-import type { OwnershipPeriod } from "../exclusive/ownership_period.ts";
-import type { PeriodPeers } from "../exclusive/period_peers.ts";
-import type { OwnerReader } from "../in_memory/running_search.ts";
 import type { LocalShard, OwnedElsewhere, TakeOptions } from "../placement/own_shards.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
-import type { LeaseRequest, Peers } from "../protocol/peers.ts";
-import type { ShardedKind } from "../routing/sharded_kind.ts";
-
-/** What the parts of sharding on one node share. */
-export interface Sharding {
-  readonly context: KeyedContext;
-  readonly peers: Peers;
-  /** The number of shards per kind. */
-  readonly shards: number;
-  /** All kinds that are known here, by name. */
-  readonly kinds: ReadonlyMap<string, ShardedKind>;
-  /** The kinds that this node hosts, by name. */
-  readonly hosted: ReadonlyMap<string, { readonly name: string }>;
-}
+import type { LeaseRequest } from "../protocol/peers.ts";
 
 /** The owners of a kind's shards. */
 export interface ShardOwners {
@@ -47,12 +29,27 @@ export interface RedirectRules {
   readonly outlivesHosts: boolean;
 }
 
-/** The shards of an in-memory kind whose ownership is in doubt. */
-export interface Suspensions {
-  /** Suspends a shard, and resolves when it may resume or has to close. */
-  add(period: OwnershipPeriod, lease: ShardLease): Promise<void>;
-  /** Lets the shards close with this node. */
-  close(): void;
+/** The shards that have ever been claimed, each with its present owner. */
+export type ClaimedShards = ReadonlyMap<number, string | undefined>;
+
+/** One read of the store. The reads of a kind are numbered in the order in which they begin. */
+export interface OwnerRead {
+  readonly number: number;
+  readonly claimed: Promise<ClaimedShards>;
+}
+
+/** Reads the claims of one kind's shards. */
+export interface OwnerReader {
+  /**
+   * How many reads have started. A read whose number is higher than this count starts later, so its result is not
+   * stale.
+   */
+  readonly startedCount: number;
+  /**
+   * Returns a read whose number is higher than `number`, and schedules one if necessary. An earlier read could miss a
+   * claim that the caller already knows of.
+   */
+  after(number: number): OwnerRead;
 }
 
 /** Decides which shards this node owns. An implementation leaves out the events that it has no use for. */
@@ -89,8 +86,6 @@ export interface Ownership {
   readOwners(): Promise<readonly ShardOwners[]>;
   /** Reads the claims of a kind, if they can differ from its placement. */
   ownerReaderOf?(name: string): OwnerReader;
-  /** Creates the suspensions of a newly hosted kind, if a claim can be in doubt. */
-  newSuspensions?(name: string, members: PeriodPeers): Suspensions;
   /** Says why claims fail now, to explain a timeout. */
   trouble?(): Error | undefined;
   /** Handles a request that only this rule's nodes send, and returns the value of the reply. */

@@ -27,7 +27,8 @@ import { Semaphore } from "../../base/waiting/semaphore.ts";
 import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import { BACKGROUND_MOVES_MAX, CONCURRENT_MOVES_SHARE } from "../limits.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
-import type { Ownership, Sharding } from "./ownership.ts";
+import type { Ownership } from "./ownership.ts";
+import type { Sharding } from "./sharding.ts";
 
 /** Drains shards, and hands them to other nodes. */
 export class ShardMoves {

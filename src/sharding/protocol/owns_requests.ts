@@ -4,7 +4,6 @@
  * @module
  */
 
-import type { JobLoan } from "../../durable/shard/features.ts";
 import type { LoanMessage, PeerRequest, RunningKeysRequest } from "./peers.ts";
 
 /** What a request of type `owns` asks for. The function that builds each request describes it. */
@@ -62,7 +61,7 @@ export function loanRequest(
   kind: string,
   from: string,
   capacity: number,
-  invitation: JobLoan | undefined,
+  invitation: LoanMessage["invitation"],
 ): PeerRequest {
   return { type: "owns", kind: "", index: 0, loan: { kind, from, room: capacity, invitation } };
 }

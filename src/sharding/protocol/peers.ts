@@ -7,8 +7,6 @@
 import type { AnyMessage } from "../../actor/message.ts";
 import type * as cluster from "../../actor/peers.ts";
 import type { Origin } from "../../keyed/delivery.ts";
-import type { Push } from "../../durable/feed/protocol.ts";
-import type { JobLoan } from "../../durable/shard/features.ts";
 import type { Operation } from "../../keyed/routes.ts";
 import type { KeyRange } from "../../keyed/key_range.ts";
 import { IN_FLIGHT_WAIT_MS } from "../limits.ts";
@@ -107,7 +105,7 @@ export interface LoanMessage {
   readonly from: string;
   readonly room?: number;
   /** With `room`, lets the receiver lend a single job if it can lend no shard. */
-  readonly invitation?: JobLoan | undefined;
+  readonly invitation?: { readonly id: string; readonly via: string } | undefined;
 }
 
 /** Asks whether a key runs in its shard of an in-memory kind, or which keys run in some shards. */
@@ -141,7 +139,6 @@ export interface RunningKeysResponse {
 interface Payloads extends cluster.Payloads {
   readonly request: PeerRequest;
   readonly response: PeerResponse;
-  readonly push: Push;
   readonly question: PeriodRequest;
 }
 

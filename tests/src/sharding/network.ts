@@ -106,7 +106,7 @@ export class Network {
         this.#ask(machine, node, listener.isStored, request, {}, false).catch(isNobodysConcern);
         return "sent";
       },
-      push: (node, push) => this.#push(machine, node, listener.isStored, push),
+      push: (node, push) => this.#push(machine, node, listener.isStored, push as Push),
       offer: (kind, version) => {
         machine.offers.set(nameOf(kind), this.#unversioned.has(machine.id) ? 0 : version);
         this.#changed();

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Entities } from "../../../../src/durable/mod.ts";
-import { PROJECTION_STOP_WAIT_MS } from "../../../../src/sharding/limits.ts";
+import { PROJECTION_STOP_WAIT_MS } from "../../../../src/durable/leases/limits.ts";
 import { Delay } from "../../../../src/base/waiting/delay.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { Nodes } from "../../sharding/nodes.ts";
