@@ -430,7 +430,7 @@ function fleet(size: number, probeStore = () => Promise.resolve()) {
         ...times,
         ...searches,
       };
-      const ask = async (to: string, { loan }: { loan: LoanMessage }): Promise<unknown> => {
+      const ask = async (to: string, loan: LoanMessage): Promise<unknown> => {
         sent.push(`${loan.room ? "request" : "offer"} ${self}>${to}`);
         if (silent.has(to)) await new Promise(() => {});
         return { kind: "reply", value: await nodes[Number(to)]!.loans.receive(loan) };
