@@ -152,7 +152,10 @@ export class Disturbances {
     const untilMs = sim.now + ms;
     this.#scene.note(`${from} cannot reach ${to} for ${ms} ms${isOneWay ? ", in one direction" : ""}`);
     this.#outages.push({ untilMs, heal: sim.partition(from, to, { isOneWay }).heal });
-    if (hasStore && to.includes(STORE) && ms > SHORT_OUTAGE_MS) this.#scene.hasSplit = true;
+    if (hasStore && to.includes(STORE) && ms > SHORT_OUTAGE_MS) {
+      this.#scene.hasSplit = true;
+      for (const id of from) this.#scene.cutFromStore.add(id);
+    }
     if (to.some((id) => id !== STORE)) this.#workload.writes.recordCut([...from, ...to], untilMs + HEAL_INTERVAL_MS);
   }
 }

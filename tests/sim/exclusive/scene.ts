@@ -50,6 +50,8 @@ export class Scene {
   readonly trace: string[] = [];
   /** Whether a running node has been away, or may have lost its lease. From then on, fewer guarantees hold. */
   hasSplit = false;
+  /** The ids of the nodes that have been cut off from the store for long enough to lose their leases. */
+  readonly cutFromStore: Set<string> = new Set();
   /** The nodes that have yet to find the cluster. */
   readonly apart: Set<Incarnation> = new Set();
   #metAtMs = -Infinity;

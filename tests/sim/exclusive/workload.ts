@@ -40,9 +40,10 @@ class List extends MethodActor {
 
   override async started(ctx: ContextOf<List>): Promise<void> {
     const { scene, lives } = this.#workload;
-    // A node that has been away discards its actors without their `stopped` hooks.
+    // A node that has been away, or has lost its lease, discards its actors without their `stopped` hooks.
     ctx.address.closed.then(() => {
-      if (this.life.host.wasAway && this.life.endedAtMs === undefined) lives.end(this.life);
+      const { wasAway, id } = this.life.host;
+      if ((wasAway || scene.cutFromStore.has(id)) && this.life.endedAtMs === undefined) lives.end(this.life);
     });
     if (scene.random.chance(0.3)) await this.life.host.sleep(scene.random.pick([5, 150]));
   }
