@@ -29,6 +29,7 @@ import type { LocalShard } from "./placement/own_shards.ts";
 import type { PeerResponse } from "./protocol/peer_response.ts";
 import { type EntityNode, isResponsive, openPeers, type PeerRequest, type Peers } from "./protocol/peers.ts";
 import { RemoteAsks } from "./routing/remote_asks.ts";
+import type { Repairs } from "./routing/shard_task.ts";
 import { ShardedKind } from "./routing/sharded_kind.ts";
 import { ReceivedCalls } from "./routing/received_calls.ts";
 import { RunningKeys } from "./in_memory/running_keys.ts";
@@ -70,6 +71,7 @@ interface OwnershipChoice<O> {
   readonly isStored: boolean;
   /** The number of shards per kind. */
   readonly shards: number;
+  readonly repairs?: Repairs;
   readonly create: (sharding: RoutedSharding, balancer: Balancer) => O;
 }
 
@@ -82,6 +84,7 @@ export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRout
   readonly #peers: Peers;
   readonly #moveWaits = new MoveWaits((entityId) => this.#kinds.get(kindOf(entityId))?.localShard(entityId));
   readonly #remoteAsks: RemoteAsks;
+  readonly #repairs: Repairs | undefined;
   readonly #receivedCalls: ReceivedCalls = new ReceivedCalls();
   /** The number of shards per kind. */
   readonly #shardsPerKind: number;
@@ -99,7 +102,8 @@ export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRout
   #ownersRegistration: Disposable | undefined;
   #closing: Promise<void> | undefined;
 
-  protected constructor(context: ShardedContext, node: EntityNode, { isStored, shards, create }: OwnershipChoice<O>) {
+  protected constructor(context: ShardedContext, node: EntityNode, choice: OwnershipChoice<O>) {
+    const { isStored, shards, repairs, create } = choice;
     const { clock, services } = context;
     const { askTimeoutMs, reports } = runtimeOf(context.system);
     const peers = openPeers(node, {
@@ -122,6 +126,7 @@ export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRout
     this.#context = context;
     this.#peers = peers;
     this.#remoteAsks = new RemoteAsks(clock, context.workload ?? { refusedCalls: 0 });
+    this.#repairs = repairs;
     this.#shardsPerKind = shards;
     const sharding: RoutedSharding = {
       context,
@@ -305,6 +310,7 @@ export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRout
       askTimeoutMs: runtimeOf(system).askTimeoutMs,
       reports: runtimeOf(system).reports,
       remoteAsks: this.#remoteAsks,
+      repairs: this.#repairs,
       takenCalls: this.#receivedCalls,
       ownership,
       moveWaits: this.#moveWaits,

@@ -17,6 +17,7 @@ import type { KeyRange } from "../../keyed/key_range.ts";
 import type { Balancer } from "../../sharding/ownership/balancer.ts";
 import { versionOf } from "../ownership/claims.ts";
 import { runningShard } from "../ownership/local_shards.ts";
+import { REPAIRS } from "../../sharding/routing/received_repairs.ts";
 import { createShardLoans } from "../ownership/shard_lending.ts";
 import { ShardedProjection } from "../projection/sharded_projection.ts";
 import type { EntityNode } from "../../sharding/protocol/peers.ts";
@@ -49,7 +50,7 @@ export class LeasedRouter extends ShardedRouter<LeaseOwnership> implements Entit
     if (store.defect !== undefined) throw store.defect;
     const create = (sharding: RoutedSharding, balancer: Balancer) =>
       leaseOwnershipOf(context, store, sharding, balancer);
-    const router = new LeasedRouter(context, node, { isStored: true, shards: store.shards, create });
+    const router = new LeasedRouter(context, node, { isStored: true, shards: store.shards, repairs: REPAIRS, create });
     const { peers, heartbeat } = router.#sharding;
     try {
       await heartbeat.begin();

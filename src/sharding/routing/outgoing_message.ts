@@ -16,16 +16,14 @@ import { MailboxClosedError, MessageError } from "../../actor/errors/message_err
 import { OwnerLostError } from "../../keyed/errors.ts";
 import { TRY_SEND_BUFFER_MS } from "../../keyed/limits.ts";
 import { type ReportLoss, returnedAskErrors } from "../../keyed/actors/loaded_actors.ts";
-import { needsReceipt } from "../../durable/repair/receipts.ts";
 import { STUCK_MS } from "../../keyed/actors/stuck_waits.ts";
-import { REPAIR_ID_PREFIX } from "../../store/receipt_ids.ts";
 import type { LossReason } from "./lost_tells.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 import type { PeerResponse } from "../protocol/peer_response.ts";
 import type { CallNumber, PeerRequest, Peers } from "../protocol/peers.ts";
 import type { RemoteAsks } from "./remote_asks.ts";
 import type { DeliveryResult, Outgoing } from "./shard_buffer.ts";
-import { runOnLocalShard, type ShardTask, Undelivered } from "./shard_task.ts";
+import { type Repairs, runOnLocalShard, type ShardTask, Undelivered } from "./shard_task.ts";
 
 /** Where a shard is now: in this process, or on the node of this name. */
 export type ShardLocation = LocalShard | string;
@@ -35,6 +33,7 @@ export interface OutgoingHost {
   readonly clock: Clock;
   readonly peers: Peers;
   readonly remoteAsks: RemoteAsks;
+  readonly repairs?: Repairs | undefined;
   /** See `Ownership.trouble`. */
   trouble(): Error | undefined;
   /** Why an actor cannot be reached now, if known. */
@@ -99,7 +98,7 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
 
   /** Starts the timeout. The caller puts the message into its shard's buffer. */
   constructor(task: ShardTask, host: OutgoingHost, { timeout = Infinity, signal }: SendOptions, sentAt?: number) {
-    this.#task = withReceipt(task, host.remoteAsks);
+    this.#task = host.repairs?.withReceipt(task, host.remoteAsks) ?? task;
     this.#host = host;
     this.#timeout = timeout;
     this.#signal = signal;
@@ -143,7 +142,7 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
           request: this.#withCallNumber(request, bounces),
           askOptions,
         })
-        : await runOnLocalShard(to, request, askOptions, this.#host.clock);
+        : await runOnLocalShard(to, request, askOptions, this.#host);
       if (value instanceof Undelivered) {
         this.#undeliveredReason = value.reason;
         // Treat the retry as a repeat: a repair may have taken effect before it bounced, if its shard closed midway.
@@ -325,18 +324,6 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
     this.#removeAbortListener?.();
     this.#timer = this.#removeAbortListener = undefined;
   }
-}
-
-/** Gives a repair the id under which the shard's owner stores its receipt. */
-function withReceipt(task: ShardTask, asks: RemoteAsks): ShardTask {
-  const { request } = task;
-  if (request.type !== "operate") return task;
-  const { receipts: existingReceipts } = request.operation;
-  if (existingReceipts === undefined && !needsReceipt(request.operation)) return task;
-  const { from, n } = asks.nextCall();
-  const operation = { ...request.operation, receipts: [...existingReceipts ?? [], `${REPAIR_ID_PREFIX}${from} ${n}`] };
-  // A repair that already has a receipt comes from an HTTP request, which another replica may have handled before.
-  return { ...task, request: { ...request, operation, ...existingReceipts && { isRepeat: true } } };
 }
 
 /**

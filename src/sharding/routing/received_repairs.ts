@@ -11,9 +11,10 @@ import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
 import type { RemoteAskOptions } from "../../actor/runtime/sending/ask.ts";
 import { notStoredError } from "../../durable/actor/turn/turn_errors.ts";
 import { mailboxClosedError } from "../../keyed/actors/loaded_actors.ts";
-import type { ReadReceipt, Receipt } from "../../durable/repair/receipts.ts";
-import { isRequestId } from "../../store/receipt_ids.ts";
+import { needsReceipt, type ReadReceipt, type Receipt } from "../../durable/repair/receipts.ts";
+import { isRequestId, REPAIR_ID_PREFIX } from "../../store/receipt_ids.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
+import { type Repairs, runNow, undeliveredIfClosed } from "./shard_task.ts";
 
 /**
  * How many results of repeated repairs a shard remembers. The first attempt may still arrive on the old connection
@@ -52,8 +53,38 @@ interface QueuedRequest {
   start: (() => void) | undefined;
 }
 
+/** How sharding sends and runs repairs. */
+export const REPAIRS: Repairs = {
+  withReceipt(task, calls) {
+    const { request } = task;
+    if (request.type !== "operate") return task;
+    const { receipts: existing } = request.operation;
+    if (existing === undefined && !needsReceipt(request.operation)) return task;
+    const { from, n } = calls.nextCall();
+    const operation = { ...request.operation, receipts: [...existing ?? [], `${REPAIR_ID_PREFIX}${from} ${n}`] };
+    // A repair that already has a receipt comes from an HTTP request, which another replica may have handled before.
+    return { ...task, request: { ...request, operation, ...existing && { isRepeat: true } } };
+  },
+  run(shard, request, options, clock) {
+    const { stream: entityId } = request;
+    if (request.type === "operate" && request.operation.receipts !== undefined) {
+      const { operation: { name, receipts }, isRepeat = false } = request;
+      return ReceivedRepairs.of(shard)
+        .once({ entityId, name, receipts, isRepeat }, () => runNow(shard, request, options))
+        .catch((error) => undeliveredIfClosed(shard, error));
+    }
+    if (!ReceivedRepairs.blocks(shard, entityId)) return runNow(shard, request, options);
+    const { timeout, signal, wholeTimeout } = options;
+    const messageType = request.type === "operate" ? request.operation.name : request.message.type;
+    return ReceivedRepairs.of(shard).afterEarlier(
+      { entityId, messageType, clock, timeout, signal, wholeTimeout },
+      (remainingMs) => runNow(shard, request, options, remainingMs),
+    );
+  },
+};
+
 /** The repairs that one shard is performing, and the requests that wait behind them. */
-export class ReceivedRepairs {
+class ReceivedRepairs {
   readonly #shard: LocalShard;
   /** The results of the open attempts, by the id of their first receipt. */
   readonly #openAttempts: Map<string, Promise<unknown>> = new Map();

@@ -14,11 +14,17 @@ import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import { asJsonResponse } from "./json_callers.ts";
 import { isOwnedElsewhere, type LocalShard, type OwnedElsewhere, type OwnShards } from "../placement/own_shards.ts";
 import { type PeerResponse, responseOf } from "../protocol/peer_response.ts";
-import { allowsLiveReply, runOnLocalShard, type ShardTask, Undelivered } from "./shard_task.ts";
+import { allowsLiveReply, type Repairs, runOnLocalShard, type ShardTask, Undelivered } from "./shard_task.ts";
 import { hasCallNumber, type ReceivedCalls } from "./received_calls.ts";
 
 /** Claims a shard that another node has asked for, or returns the node to redirect the request to. */
 type TakeOrRedirect = (index: number) => Promise<LocalShard | OwnedElsewhere>;
+
+/** What recognizes the requests that a sender repeats. */
+interface Repeats {
+  readonly takenCalls: ReceivedCalls;
+  readonly repairs?: Repairs | undefined;
+}
 
 /** Runs requests on this node's shards, and redirects ("bounces") those for other shards, preserving their order. */
 export class ShardRequestReceiver {
@@ -26,11 +32,13 @@ export class ShardRequestReceiver {
   readonly #ownShards: OwnShards;
   readonly #takeOrRedirect: TakeOrRedirect;
   readonly #receivedCalls: ReceivedCalls;
+  readonly #runWith: Pick<Repeats, "repairs">;
   /** How many messages this node has returned to their senders undelivered, by shard. */
   readonly #bounceCounts: Map<number, number> = new Map();
 
-  constructor(self: string, own: OwnShards, takeOrRedirect: TakeOrRedirect, receivedCalls: ReceivedCalls) {
-    this.#receivedCalls = receivedCalls;
+  constructor(self: string, own: OwnShards, takeOrRedirect: TakeOrRedirect, { takenCalls, repairs }: Repeats) {
+    this.#receivedCalls = takenCalls;
+    this.#runWith = { repairs };
     this.#self = self;
     this.#ownShards = own;
     this.#takeOrRedirect = takeOrRedirect;
@@ -55,14 +63,14 @@ export class ShardRequestReceiver {
         request,
         call,
         (options) =>
-          runOnLocalShard(shard, request, options).then(
+          runOnLocalShard(shard, request, options, this.#runWith).then(
             (value) => this.#responseOf(index, shard, request, value),
             (error) => errorResponseOf(shard, request, error),
           ),
       );
     }
     try {
-      return this.#responseOf(index, shard, request, await runOnLocalShard(shard, request, call));
+      return this.#responseOf(index, shard, request, await runOnLocalShard(shard, request, call, this.#runWith));
     } catch (error) {
       return errorResponseOf(shard, request, error);
     }

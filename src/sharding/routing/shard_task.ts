@@ -19,8 +19,7 @@ import type { Operation } from "../../keyed/routes.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import type { GatewayReplyFormat } from "./json_callers.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
-import type { PeerRequest } from "../protocol/peers.ts";
-import { ReceivedRepairs } from "./received_repairs.ts";
+import type { CallNumber, PeerRequest } from "../protocol/peers.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -110,6 +109,14 @@ export type RunOptions =
   & Partial<Pick<IncomingCall, "accepted" | "origin">>
   & Pick<EntitySendOptions, "opened">;
 
+/** Lets an operation that changes a stored actor take effect once, however often it is resent. */
+export interface Repairs {
+  /** Gives a repair the id under which the shard's owner stores its receipt. Any other task stays as it is. */
+  withReceipt(task: ShardTask, calls: { nextCall(): CallNumber }): ShardTask;
+  /** Runs any request, in its order with the repairs of the same actor. */
+  run(shard: LocalShard, request: ShardTask["request"], options: RunOptions, clock?: Clock): Promise<unknown>;
+}
+
 /**
  * Runs a request on a local shard. Returns `Undelivered` if the shard has just been given up or lost. Only a caller on
  * this node passes its `clock`.
@@ -118,28 +125,14 @@ export function runOnLocalShard(
   shard: LocalShard,
   request: ShardTask["request"],
   options: RunOptions,
-  clock?: Clock,
+  { clock, repairs }: { readonly clock?: Clock; readonly repairs?: Repairs | undefined },
 ): Promise<unknown> {
-  const { stream: entityId } = request;
-  if (request.type === "operate") {
-    options.accepted?.();
-    const { operation: { name, receipts }, isRepeat = false } = request;
-    if (receipts !== undefined) {
-      return ReceivedRepairs.of(shard)
-        .once({ entityId, name, receipts, isRepeat }, () => runNow(shard, request, options))
-        .catch((error) => undeliveredIfClosed(shard, error));
-    }
-  }
-  if (!ReceivedRepairs.blocks(shard, entityId)) return runNow(shard, request, options);
-  const { timeout, signal, wholeTimeout } = options;
-  const messageType = request.type === "operate" ? request.operation.name : request.message.type;
-  return ReceivedRepairs.of(shard).afterEarlier(
-    { entityId, messageType, clock, timeout, signal, wholeTimeout },
-    (remainingMs) => runNow(shard, request, options, remainingMs),
-  );
+  if (request.type === "operate") options.accepted?.();
+  return repairs === undefined ? runNow(shard, request, options) : repairs.run(shard, request, options, clock);
 }
 
-async function runNow(
+/** Runs a request without regard to repairs. */
+export async function runNow(
   shard: LocalShard,
   request: ShardTask["request"],
   options: RunOptions,
@@ -178,7 +171,7 @@ async function runNow(
  * Returns `Undelivered`, which causes a retry, if the error means that the shard has closed. Any other error is
  * rethrown, because resending after a failed commit would reorder the sender's messages.
  */
-function undeliveredIfClosed(shard: LocalShard, error: unknown): Undelivered {
+export function undeliveredIfClosed(shard: LocalShard, error: unknown): Undelivered {
   if (!shard.isOpen && error instanceof MailboxClosedError) return new Undelivered(error);
   throw error;
 }

@@ -62,7 +62,8 @@ import { type OutgoingHost, OutgoingMessage, type ShardLocation } from "./outgoi
 import { messageTaskOf, operationTaskOf, sendResultOfError, type ShardTask } from "./shard_task.ts";
 import type { ReceivedCalls } from "./received_calls.ts";
 
-export interface ShardedKindOptions extends Pick<OutgoingHost, "clock" | "peers" | "remoteAsks" | "trouble"> {
+export interface ShardedKindOptions
+  extends Pick<OutgoingHost, "clock" | "peers" | "remoteAsks" | "repairs" | "trouble"> {
   readonly name: string;
   /** The number of shards of the kind. */
   readonly shards: number;
@@ -146,7 +147,7 @@ export class ShardedKind implements Mailboxes, PlacedKind {
       options.peers.self,
       this.own,
       this.#takeOrRedirect.bind(this),
-      options.takenCalls,
+      options,
     );
     this.#locator = new ShardLocator(options, {
       own: this.own,

@@ -2,6 +2,7 @@ import { assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
 import { AskTimeoutError } from "../../../../mod.ts";
 import { readReceipt } from "../../../../src/durable/repair/receipts.ts";
 import { performOnReceipt } from "../../../../src/durable/repair/perform.ts";
+import { REPAIRS } from "../../../../src/sharding/routing/received_repairs.ts";
 import { runOnLocalShard, Undelivered } from "../../../../src/sharding/routing/shard_task.ts";
 import type { Turn } from "../../../../src/store/turn.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
@@ -19,7 +20,10 @@ function scriptedShard() {
     },
   };
   const run = (request: object, options = {}) =>
-    runOnLocalShard(shard as never, { type: "operate", stream: "job/1", ...request } as never, options, clock);
+    runOnLocalShard(shard as never, { type: "operate", stream: "job/1", ...request } as never, options, {
+      clock,
+      repairs: REPAIRS,
+    });
   return {
     ...{ clock, begun, run, shard },
     names: () => begun.map(({ name }) => name),
