@@ -14,7 +14,7 @@
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { ShardLease } from "../../sharding/in_memory/in_memory_shard.ts";
 import type { OwnedShard } from "../../store/shared_store.ts";
-import type { LeasedSharding } from "./stored.ts";
+import type { LeasedSharding } from "./leased_sharding.ts";
 import type { Suspensions } from "../../sharding/exclusive/exclusive_options.ts";
 import { lastUsedEpoch } from "../../sharding/exclusive/exclusive_shards.ts";
 import type { OwnershipPeriod } from "../../sharding/exclusive/ownership_period.ts";

@@ -17,7 +17,7 @@ import { shardOf } from "../../keyed/shard_of.ts";
 import type { SharedShard } from "../../store/shared_store.ts";
 import type { Claim } from "../../store/store.ts";
 import { keyOf, kindOf } from "../../keyed/entity_id.ts";
-import type { LeasedSharding } from "../leases/stored.ts";
+import type { LeasedSharding } from "../leases/leased_sharding.ts";
 import { forwardingOf } from "./forwarding.ts";
 import { LazyShard } from "./lazy_shard.ts";
 import { LeasedWriter } from "../leases/leased_writer.ts";

@@ -31,7 +31,7 @@ import { ShardReconciler } from "../ownership/shard_reconciler.ts";
 import type { LocalShard, OwnedElsewhere, TakeOptions } from "../../sharding/placement/own_shards.ts";
 import type { ShardedProjection } from "../projection/sharded_projection.ts";
 import type { ShardLoans } from "../work_stealing/shard_loans.ts";
-import type { LeasedSharding } from "../leases/stored.ts";
+import type { LeasedSharding } from "../leases/leased_sharding.ts";
 import type { LeaseRequest } from "../../sharding/protocol/peers.ts";
 
 /** A redirect repeats what the store has said, and only a later claim changes that. */

@@ -17,7 +17,7 @@ import type { KeyRange } from "../../keyed/key_range.ts";
 import type { Balancer } from "../../sharding/ownership/balancer.ts";
 import { versionOf } from "../ownership/claims.ts";
 import { runningShard } from "../ownership/local_shards.ts";
-import { REPAIRS } from "../../sharding/routing/received_repairs.ts";
+import { REPAIRS } from "./received_repairs.ts";
 import { createShardLoans } from "../ownership/shard_lending.ts";
 import { ShardedProjection } from "../projection/sharded_projection.ts";
 import type { EntityNode } from "../../sharding/protocol/peers.ts";
@@ -27,7 +27,7 @@ import { type RoutedSharding, type ShardedContext, ShardedRouter } from "../../s
 import { Heartbeat } from "../leases/heartbeat.ts";
 import { LeaseOwnership } from "./lease_ownership.ts";
 import { OutageGrace } from "../leases/outage_grace.ts";
-import type { LeasedSharding } from "../leases/stored.ts";
+import type { LeasedSharding } from "../leases/leased_sharding.ts";
 
 /** The services that `Entities` provides to a {@linkcode LeasedRouter}. */
 export interface LeasedContext extends RouterContext, Omit<ShardedContext, keyof RouterContext> {

@@ -4,7 +4,7 @@
  */
 
 import { LEASE_MS } from "../../keyed/limits.ts";
-import type { LeasedSharding } from "../leases/stored.ts";
+import type { LeasedSharding } from "../leases/leased_sharding.ts";
 
 /** Reports nodes that hold a lease in the store but are not cluster members, since their actors are unreachable. */
 export class NonMemberDetector {

@@ -6,7 +6,7 @@
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
-import type { LeasedSharding } from "../leases/stored.ts";
+import type { LeasedSharding } from "../leases/leased_sharding.ts";
 import { PROJECTION_STOP_WAIT_MS } from "../leases/limits.ts";
 import { shardsToGiveUp } from "../../sharding/placement/placement.ts";
 import { isTiedToWorker, mayReturn } from "../work_stealing/loan_rule.ts";

@@ -6,7 +6,7 @@
 import { ShardLostError, STORE_RESTARTED } from "../../keyed/errors.ts";
 import type { Claim } from "../../store/store.ts";
 import { HANDLER_ABORT_DELAY_MS } from "../leases/limits.ts";
-import type { LeasedSharding } from "../leases/stored.ts";
+import type { LeasedSharding } from "../leases/leased_sharding.ts";
 import { claimHolder, runningShard } from "./local_shards.ts";
 
 /** Stops this node's shards when its lease expires, or when the store may have lost commits in a failover. */

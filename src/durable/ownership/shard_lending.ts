@@ -6,7 +6,7 @@
 import type { HostedWorkflow, JobLoan, ShardLoad } from "../shard/features.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
 import { ShardLoans } from "../work_stealing/shard_loans.ts";
-import type { LeasedSharding } from "../leases/stored.ts";
+import type { LeasedSharding } from "../leases/leased_sharding.ts";
 import { claimHolder, workflowsOf } from "./local_shards.ts";
 import type { PostponedMoves } from "./postponed_moves.ts";
 

@@ -12,7 +12,7 @@ import { InMemoryShard } from "../../sharding/in_memory/in_memory_shard.ts";
 import type { LocalShard } from "../../sharding/placement/own_shards.ts";
 import { shardsToTake } from "../../sharding/placement/placement.ts";
 import type { ShardedKind } from "../../sharding/routing/sharded_kind.ts";
-import type { LeasedSharding } from "../leases/stored.ts";
+import type { LeasedSharding } from "../leases/leased_sharding.ts";
 import { claimHolder } from "./local_shards.ts";
 
 /** The shards of a kind that this node had when it queried the store, and the ownership rows that came back. */

@@ -9,12 +9,12 @@ import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
 import type { RemoteAskOptions } from "../../actor/runtime/sending/ask.ts";
-import { notStoredError } from "../../durable/actor/turn/turn_errors.ts";
+import { notStoredError } from "../actor/turn/turn_errors.ts";
 import { mailboxClosedError } from "../../keyed/actors/loaded_actors.ts";
-import { needsReceipt, type ReadReceipt, type Receipt } from "../../durable/repair/receipts.ts";
+import { needsReceipt, type ReadReceipt, type Receipt } from "../repair/receipts.ts";
 import { isRequestId, REPAIR_ID_PREFIX } from "../../store/receipt_ids.ts";
-import type { LocalShard } from "../placement/own_shards.ts";
-import { type Repairs, runNow, undeliveredIfClosed } from "./shard_task.ts";
+import type { LocalShard } from "../../sharding/placement/own_shards.ts";
+import { type Repairs, runNow, undeliveredIfClosed } from "../../sharding/routing/shard_task.ts";
 
 /**
  * How many results of repeated repairs a shard remembers. The first attempt may still arrive on the old connection

@@ -2,7 +2,7 @@ import { assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
 import { AskTimeoutError } from "../../../../mod.ts";
 import { readReceipt } from "../../../../src/durable/repair/receipts.ts";
 import { performOnReceipt } from "../../../../src/durable/repair/perform.ts";
-import { REPAIRS } from "../../../../src/sharding/routing/received_repairs.ts";
+import { REPAIRS } from "../../../../src/durable/ownership/received_repairs.ts";
 import { runOnLocalShard, Undelivered } from "../../../../src/sharding/routing/shard_task.ts";
 import type { Turn } from "../../../../src/store/turn.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
