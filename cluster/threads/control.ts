@@ -39,9 +39,16 @@ export interface ThreadData {
 /** A message that the main thread forwards from one thread to another. */
 export type Relayed = Dial | RelayedPacket;
 
+/** Ends a round of a shutdown; see `last_work.ts`. A worker speaks for itself, and the main thread answers for all. */
+interface Round {
+  readonly kind: "round";
+  readonly isQuiet: boolean;
+}
+
 /** A message from the main thread to a worker. */
 export type ToThread =
   | Relayed
+  | Round
   /** Learn the names that these members have registered, and answer with `learned`. */
   | { readonly kind: "learn"; readonly members: readonly MemberRecord[] }
   /** Another thread has ended. `member` is undefined if that thread never joined. */
@@ -53,6 +60,7 @@ export type ToThread =
 /** A message from a worker to the main thread. */
 export type ToMain =
   | Relayed
+  | Round
   /** In this order: the node is running, the setup has finished, the thread has shut down. */
   | { readonly kind: "joined" | "ready" | "stopped"; readonly member: MemberRecord }
   /** Its heap does not have the limit `heapMbMax`. */

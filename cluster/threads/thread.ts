@@ -28,6 +28,8 @@ export interface ThreadListener {
   blocked(blockedMs: number): void;
   /** Waits until the main thread's tells have arrived. Those that a full mailbox holds back get `fullMs`. */
   flush(fullMs: number): Promise<void>;
+  /** The thread has set its `isQuiet`. */
+  endedRound(): void;
   /** The thread's heap does not have the limit `heapMbMax`. */
   heapOverridden(why: string): void;
   /** `error` is undefined after a requested shutdown. */
@@ -39,6 +41,8 @@ export class Thread {
   readonly id: string;
   /** The last record that its node has sent. */
   member: MemberRecord | undefined;
+  /** What it has reported for the current round of a shutdown, if anything. */
+  isQuiet: boolean | undefined;
   readonly #limits: ThreadLimits;
   readonly #listener: ThreadListener;
   readonly #loaded: PromiseWithResolvers<void> = Promise.withResolvers();
@@ -166,6 +170,9 @@ export class Thread {
         const limit = this.#heapOverride ?? `heapMbMax is ${this.#limits.heapMbMax}`;
         return this.fail("out-of-memory", `has run out of memory: ${limit}`);
       }
+      case "round":
+        this.isQuiet = message.isQuiet;
+        return this.#listener.endedRound();
       case "stopped":
         this.member = message.member;
         return this.#end(undefined);

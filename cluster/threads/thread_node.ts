@@ -11,7 +11,7 @@ import type { MemberRecord } from "../membership/member.ts";
 import { ClusterNode, engineOf } from "../node/cluster_node.ts";
 import type { NodeEngine } from "../node/node_engine.ts";
 import type { EngineOptions } from "../node/options.ts";
-import type { NodeSettings, Relayed } from "./control.ts";
+import { MAIN, type NodeSettings, type Relayed } from "./control.ts";
 import { GossipRelay } from "./gossip_relay.ts";
 import { FETCH_RETRY_MS } from "./limits.ts";
 import { ThreadTransport } from "./transport.ts";
@@ -70,6 +70,12 @@ export class ThreadNode {
     this.add(members);
     const others = members.filter(({ id }) => id !== this.node.id);
     return this.#engine.until(() => others.every((member) => this.#engine.core.isKnown(member)));
+  }
+
+  /** Waits until the tells to the other workers have arrived, apart from those that a full mailbox holds back. */
+  async flush(): Promise<void> {
+    const workers = [...this.#engine.core.members].filter(({ id }) => id !== MAIN);
+    await Promise.all(workers.map(({ id }) => this.#engine.flushTo(id, 0)));
   }
 
   /** Handles the end of a thread: removes its names, notifies its watchers and fails pending asks to it. */
