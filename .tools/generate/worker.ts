@@ -4,13 +4,12 @@
  *
  * `deno task generate worker` writes the file. With `--check`, as in the gate, it only compares.
  *
- * Comments, types and unused code are left out, so the text changes only when the thread's code does.
+ * The text is minified here, because a program's own minifier cannot shorten a string.
  *
  * @module
  */
 
 import { stripTypeScriptTypes } from "node:module";
-import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rollup } from "../rollup.ts";
 
@@ -18,12 +17,23 @@ const ROOT = new URL("../../", import.meta.url);
 const ENTRY = "src/store/sqlite/worker/main.ts";
 const TARGET = "src/store/sqlite/gen/program.ts";
 
-const COMMENT_LINES = /^ *(?:\/\*\*[^]*?\*\/|\/\/.*)\n/gm;
+function transform(source: string): string {
+  return stripTypeScriptTypes(source, { mode: "transform" });
+}
 
-/** A module as JavaScript, below its name. */
-function transform(source: string, path: string): string {
-  const code = stripTypeScriptTypes(source.replaceAll("\r\n", "\n").replace(COMMENT_LINES, ""), { mode: "transform" });
-  return `// ${basename(path)}\n${code}`;
+/** Minifies a JavaScript expression. */
+async function minified(expression: string): Promise<string> {
+  const path = await Deno.makeTempFile({ suffix: ".js" });
+  try {
+    await Deno.writeTextFile(path, `PROGRAM = ${expression}`);
+    const args = ["bundle", "--quiet", "--no-config", "--minify", path];
+    const { stdout } = await new Deno.Command(Deno.execPath(), { args, stderr: "inherit" }).output();
+    const code = /^PROGRAM=(.*);\s*$/s.exec(new TextDecoder().decode(stdout))?.[1];
+    if (code === undefined) throw new Error("Cannot minify the program of the thread");
+    return code;
+  } finally {
+    await Deno.remove(path);
+  }
 }
 
 /** The modules that the program can import, and the parameters by which it gets them. */
@@ -41,7 +51,7 @@ const { output: [{ code }] } = await bundle.generate({
   globals: (parameter: string) => parameter,
   indent: false,
 });
-const program = `(parent, sqlite, paths) => {\n${code}thread.serve(parent);\n}`;
+const program = await minified(`(parent, sqlite, paths) => {\n${code}thread.serve(parent);\n}`);
 const generated = `/**
  * Generated from \`../worker/\` by \`deno task generate worker\`. Do not edit.
  * @module
