@@ -16,7 +16,7 @@ import { LoadShedder } from "../durable/actor/load_shedder.ts";
 import { RowBudget } from "../durable/collection/row_budget.ts";
 import type { DurableEvent } from "../keyed/events.ts";
 import { checkKey, checkKindName, isWorkflow, type Kind } from "../keyed/kind.ts";
-import { KNOWN_OPTIONS } from "../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../durable/known_options.ts";
 import { PAGE_ROWS } from "../keyed/limits.ts";
 import { FeedSubscriptions } from "../durable/feed/feed_subscriptions.ts";
 import type { Push } from "../durable/feed/protocol.ts";
@@ -40,7 +40,6 @@ import { Relay } from "../durable/relay.ts";
 import { backendOf, type Store, type StoredProjection } from "../store/store.ts";
 import { OUTPUT_KIND, SCHEDULE_KIND, UNKNOWN_VERSION } from "../store/turn.ts";
 import { entityIdOf, keyOf } from "../keyed/entity_id.ts";
-import { codeAndOptions } from "../workflow/api/host_arguments.ts";
 import { describeWithCauses } from "../durable/repair/causes.ts";
 import type { CallQueues } from "../workflow/client/call_queues.ts";
 import type { ListedWorkflow, ListOptions, WorkflowList } from "../workflow/index/list.ts";
@@ -204,7 +203,7 @@ export class EntitiesCore extends KeyedCore implements EngineHost {
 
   host(kind: Kind, first?: unknown, second?: unknown): void {
     this.checkOpen("host a kind");
-    const [code, options] = codeAndOptions(kind, first, second);
+    if (!isWorkflow(kind)) refuseUnknown(KNOWN_OPTIONS.actor, second);
     const { name } = kind;
     this.checkNotHosted(name);
     if (!this.home.isStored) {
@@ -213,8 +212,8 @@ export class EntitiesCore extends KeyedCore implements EngineHost {
     }
     // The overloads of `Entities.host` have checked the types.
     const hosting = isWorkflow(kind)
-      ? engineOf(kind).prepareKind(this, name, code, options)
-      : new HostedKind(name, code as () => AnyDurable, options as HostOptions);
+      ? engineOf(kind).prepareKind(this, kind, first, second)
+      : new HostedKind(name, first as () => AnyDurable, (second ?? {}) as HostOptions);
     this.hosted.set(name, hosting);
     if (hosting instanceof HostedKind) {
       // Record the code version now, even if it never loads an actor, because the recorded versions determine which

@@ -38,7 +38,7 @@ import type { WorkflowWithCode } from "../workflow/api/declare.ts";
 import type { WorkflowOptions, WorkflowRef } from "../workflow/api/kind.ts";
 import { WorkflowClient } from "../workflow/client/client.ts";
 import type { CountOptions, ListedWorkflow, ListOptions } from "../workflow/index/list.ts";
-import { KNOWN_OPTIONS } from "../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../durable/known_options.ts";
 import { engineOf } from "../workflow/carried_engine.ts";
 import { Entities as KeyedEntities } from "./keyed/entities.ts";
 
@@ -812,7 +812,9 @@ export class Entities extends KeyedEntities {
   inspect<M extends AnyMessage>(kind: Entity<M>, key: string): Inspector {
     const routes = this.#routes;
     if (this.#isServed(kind)) routes.core.checkInspectable(kind);
-    return inspect(this.#workflows, {
+    return inspect({
+      operate: (entityId, operation) => this.#workflows.operate<unknown, typeof operation>(entityId, operation),
+      emit: this.#workflows.emit,
       anyEntityIdIn: (shard) => routes.core.home.anyEntityIdIn(shard),
       sendersTo: (entityId) => routes.call(kind.name, undefined, ({ core }) => core.home.sendersTo(entityId)),
     }, entityIdOf(kind.name, checkKey(key)));

@@ -1,5 +1,5 @@
 /**
- * The public names of `@cinema/cinema/durable`, apart from the PostgreSQL store.
+ * The public names of `@cinema/cinema/durable`, apart from the stores that `open` loads on demand.
  * @module
  */
 
@@ -59,7 +59,6 @@ export {
 } from "../keyed/kind.ts";
 export type { QueueOptions, QueueOverrides, QueueStatus } from "../workflow/queue/options.ts";
 export type { OutputItem, OutputOptions } from "../workflow/api/output.ts";
-export { MemoryStore, type MemoryStoreOptions } from "../store/memory/store.ts";
 export { Caller, type CallerOptions } from "./caller/caller.ts";
 export type { Transaction } from "../store/postgres/transaction.ts";
 export type { PgPool, PostgresJsClient } from "../store/postgres/client.ts";

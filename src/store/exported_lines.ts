@@ -6,13 +6,10 @@
 
 import { EXPORT_VERSION, UNICODE_SAMPLE } from "./export_writer.ts";
 import { type IncomingRow, incomingRowOf, type RowCounts } from "./incoming_rows.ts";
-import { excerpt, isObject, lineError, LineFields } from "./line_fields.ts";
+import { excerpt, isObject, LINE_FEED, lineError, LineFields } from "./line_fields.ts";
 
 /** The maximum size of a line, which is enough for the largest possible state in UTF-8. */
 const LINE_BYTES_MAX = 67_108_864;
-
-/** The byte that ends a line. */
-export const LINE_FEED = 10;
 
 /** An incremental parser for the lines of an export. */
 export interface LineReader {

@@ -5,8 +5,7 @@
 
 import { textOf } from "../base/data/error_text.ts";
 import { ignore } from "../base/waiting/ignore.ts";
-import { LINE_FEED } from "./exported_lines.ts";
-import { lineError } from "./line_fields.ts";
+import { LINE_FEED, lineError } from "./line_fields.ts";
 
 /** The chunk size of an import, small enough not to block the event loop or delay commits. */
 export const IMPORT_CHUNK_BYTES = 262_144;

@@ -90,3 +90,6 @@ export function isObject(value: unknown): value is object {
 export function excerpt(text: string): string {
   return text.length > 40 ? `${text.slice(0, 40).toWellFormed()}...` : text;
 }
+
+/** The byte that ends a line. */
+export const LINE_FEED = 10;

@@ -19,6 +19,7 @@ import type { SharedStore } from "./shared_store.ts";
 import type { IdempotencyRecord, StateRow, TellRow, TimerRow } from "./turn.ts";
 import type { TellId } from "../keyed/tell_id.ts";
 import type { KeyRange } from "../keyed/key_range.ts";
+import type { KnownOptions } from "../base/options/check_options.ts";
 
 /**
  * Storage for durable actors: a `SqliteStore` in a file, a `PostgresStore` that nodes can share, or a `MemoryStore` for
@@ -239,3 +240,6 @@ export interface ExclusiveStore extends ShardStore, ProjectionStore, CodeVersion
   /** The next page of the keys of a kind, in their order. */
   keys(kind: string, range: KeyRange): Promise<readonly string[]>;
 }
+
+/** The valid names of `ProgressOptions`. */
+export const PROGRESS_OPTIONS: KnownOptions = { call: "import() or backup()", names: ["signal", "onProgress"] };

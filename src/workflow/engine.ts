@@ -25,6 +25,8 @@ import { isQueueOperation, queuesIn } from "./queue/shard_queues.ts";
 import type { WorkflowOperation } from "./run/operations.ts";
 import type { Shard } from "../durable/shard/shard.ts";
 import type { Operation } from "../keyed/routes.ts";
+import { codeAndOptions } from "./api/host_arguments.ts";
+import type { Kind } from "../keyed/kind.ts";
 
 export { Activations } from "./code/activations.ts";
 export { FailureWatch } from "./index/failure_watch.ts";
@@ -51,7 +53,9 @@ export const BUILT_INS: Readonly<Record<string, BuiltIn>> = {
 };
 
 /** Validates the options of a kind, and configures its queue. The overloads of `Entities.host` have checked the types. */
-export function prepareKind(host: EngineHost, name: string, code: unknown, options: object): HostedWorkflowKind {
+export function prepareKind(host: EngineHost, kind: Kind, first: unknown, second: unknown): HostedWorkflowKind {
+  const { name } = kind;
+  const [code, options] = codeAndOptions(kind, first, second);
   const hosting = new HostedWorkflowKind(name, code as never, options, host.workflowProcess);
   const { limits } = hosting.admission;
   if (limits !== undefined) {

@@ -17,7 +17,7 @@ import {
   typeIn,
   type Workflow,
 } from "../../keyed/kind.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../../workflow/known_options.ts";
 import type { OpenOptions } from "../opening/parts.ts";
 import { platform } from "../opening/server_platform.ts";
 import { parseStoreLocation } from "../opening/store_location.ts";

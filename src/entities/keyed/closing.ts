@@ -31,12 +31,13 @@
 import { SHUTDOWN_TIMEOUT_MS } from "../../base/limits.ts";
 import type { KeyedCore } from "./core.ts";
 import { finishOwnActors } from "./own_actors.ts";
+import type { ActorSystem } from "../../actor/system.ts";
 
 export interface ShutdownOptions {
   /** If undefined, running steps are not awaited, and waits for the store and other nodes have no extra deadline. */
   readonly timeoutMs: number | undefined;
   /** The node, the store and the system, if they are to be closed too. */
-  readonly parts?: AsyncDisposableStack | undefined;
+  readonly parts?: Pick<AsyncDisposableStack, "disposeAsync"> | undefined;
 }
 
 /** Runs all stages of the shutdown, in the order of the table above. */
@@ -53,4 +54,12 @@ export async function closeInStages(core: KeyedCore, { timeoutMs, parts }: Shutd
   } finally {
     await Promise.resolve(parts?.disposeAsync()).finally(() => deadline.end());
   }
+}
+
+/** How long entities that own their system wait for running work at close. Most platforms allow 10 to 30 s. */
+export const CLOSING_STEPS_MS = 10_000;
+
+/** Shuts down the system that `open` has created. A backlog that has had its time must not run after the close. */
+export async function closeOwnSystem(system: ActorSystem, core: KeyedCore | undefined): Promise<void> {
+  await (core?.ownActors === "unfinished" ? system.shutdown({ drain: false }) : system[Symbol.asyncDispose]());
 }

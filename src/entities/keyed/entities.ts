@@ -7,7 +7,7 @@ import type { Handlers, Spawnable } from "../../actor/actor.ts";
 import type { SendOptions } from "../../actor/addr.ts";
 import { checkNumber } from "../../base/options/check_number.ts";
 import type { AnyMessage } from "../../actor/message.ts";
-import type { ActorSystem } from "../../actor/system.ts";
+import { ActorSystem } from "../../actor/system.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
 import { checkKey, type Entity, type Kind } from "../../keyed/kind.ts";
@@ -19,6 +19,7 @@ import { entityIdOf } from "../../keyed/entity_id.ts";
 import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import { KeyedCore, type KeyedOptions, type KeysOptions } from "./core.ts";
 import { fixedKeyedRoutes, type KeyedRoutes } from "./routes.ts";
+import { closeOwnSystem, CLOSING_STEPS_MS } from "./closing.ts";
 
 /** Options for {@linkcode Entities.close}. */
 export interface CloseOptions {
@@ -53,6 +54,8 @@ export class Entities implements AsyncDisposable {
     this.#routes = routes;
   }
 
+  /** Starts the runtime in this process, with its own `ActorSystem`. {@linkcode Entities.close} closes both. */
+  static open(): Promise<Entities>;
   /**
    * Starts the runtime on an `ActorSystem`, which you must close yourself, after the entities.
    *
@@ -60,7 +63,14 @@ export class Entities implements AsyncDisposable {
    * @param options In a cluster, this process's node. The code for sharding is loaded only with a node.
    * @throws {TypeError} If `system` is not an `ActorSystem`, or `node` is not a `ClusterNode`.
    */
-  static async open(system: ActorSystem, options: KeyedOptions = {}): Promise<Entities> {
+  static open(system: ActorSystem, options?: KeyedOptions): Promise<Entities>;
+  static async open(system?: ActorSystem, options: KeyedOptions = {}): Promise<Entities> {
+    if (arguments.length === 0) {
+      const core = await KeyedCore.open(new ActorSystem(), {});
+      const parts = { disposeAsync: () => closeOwnSystem(core.system, core) };
+      const close = (timeoutMs: number = CLOSING_STEPS_MS) => core.close({ timeoutMs, parts });
+      return new Entities({ ...fixedKeyedRoutes(core), close });
+    }
     if (typeof system?.spawn !== "function") {
       throw new TypeError(`Cannot open entities: pass an ActorSystem. For a path or a URL, use ${DURABLE_ENTITIES}`);
     }
@@ -73,7 +83,7 @@ export class Entities implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+   * import { ask, MethodActor } from "@cinema/cinema";
    * import { Entities } from "@cinema/cinema/keyed";
    * import { assertEquals } from "@std/assert";
    *
@@ -83,8 +93,7 @@ export class Entities implements AsyncDisposable {
    *   }
    * }
    *
-   * await using system = new ActorSystem();
-   * await using entities = await Entities.open(system);
+   * await using entities = await Entities.open();
    * assertEquals(await ask(entities.system.spawn(() => new Greeter())).greet(), "Hello");
    * ```
    */
@@ -93,15 +102,15 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * This process's cluster node, or `undefined` if `open` received neither a PostgreSQL URL nor a `node`.
+   * This process's cluster node, or `undefined` if `open` received neither a `node` nor a PostgreSQL URL.
    *
    * @example
    * ```ts
-   * import { Entities } from "@cinema/cinema/durable";
+   * import { Entities } from "@cinema/cinema/keyed";
    * import { assertEquals } from "@std/assert";
    *
    * await using entities = await Entities.open();
-   * const replicas = entities.node?.members.length ?? 1; // only a postgres:// URL makes a node
+   * const replicas = entities.node?.members.length ?? 1; // without a node, this process is alone
    * assertEquals(replicas, 1);
    * ```
    */
@@ -114,7 +123,7 @@ export class Entities implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * import { Entities } from "@cinema/cinema/durable";
+   * import { Entities } from "@cinema/cinema/keyed";
    *
    * await using entities = await Entities.open();
    * const logged = entities.events.pipeTo(new WritableStream({ write: (event) => console.log(event) }));
@@ -147,7 +156,7 @@ export class Entities implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+   * import { ask, MethodActor } from "@cinema/cinema";
    * import { Entities, entity } from "@cinema/cinema/keyed";
    * import { assertEquals } from "@std/assert";
    *
@@ -159,8 +168,7 @@ export class Entities implements AsyncDisposable {
    * }
    * const Limiters = entity<Limiter>("limiter");
    *
-   * await using system = new ActorSystem();
-   * await using entities = await Entities.open(system);
+   * await using entities = await Entities.open();
    * entities.hostInMemory(Limiters, () => new Limiter());
    * const limiter = ask(entities.at(Limiters, "192.0.2.7"));
    * assertEquals([await limiter.take(), await limiter.take()], [true, false]);
@@ -248,7 +256,7 @@ export class Entities implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+   * import { ask, MethodActor } from "@cinema/cinema";
    * import { Entities, entity } from "@cinema/cinema/keyed";
    * import { assertEquals } from "@std/assert";
    *
@@ -257,8 +265,7 @@ export class Entities implements AsyncDisposable {
    * }
    * const Rooms = entity<Room>("room");
    *
-   * await using system = new ActorSystem();
-   * await using entities = await Entities.open(system);
+   * await using entities = await Entities.open();
    * entities.hostInMemory(Rooms, () => new Room());
    * await ask(entities.at(Rooms, "lobby")).open();
    * assertEquals(await entities.locate(Rooms, "loby"), undefined);
@@ -281,7 +288,7 @@ export class Entities implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+   * import { ask, MethodActor } from "@cinema/cinema";
    * import { Entities, entity } from "@cinema/cinema/keyed";
    * import { assertEquals } from "@std/assert";
    *
@@ -290,8 +297,7 @@ export class Entities implements AsyncDisposable {
    * }
    * const Rooms = entity<Room>("room");
    *
-   * await using system = new ActorSystem();
-   * await using entities = await Entities.open(system);
+   * await using entities = await Entities.open();
    * entities.hostInMemory(Rooms, () => new Room());
    * await ask(entities.at(Rooms, "lobby")).open();
    * assertEquals(await Array.fromAsync(entities.running(Rooms), ({ key }) => key), ["lobby"]);
@@ -325,7 +331,7 @@ export class Entities implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * import { Entities } from "@cinema/cinema/durable";
+   * import { Entities } from "@cinema/cinema/keyed";
    *
    * const entities = await Entities.open();
    * await entities.close({ timeout: 30_000 }); // steps and async handlers get 30 s to finish

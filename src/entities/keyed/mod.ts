@@ -6,7 +6,7 @@
  * `@cinema/cinema/durable` instead.
  *
  * ```ts
- * import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+ * import { ask, MethodActor } from "@cinema/cinema";
  * import { Entities, entity } from "@cinema/cinema/keyed";
  * import { assertEquals } from "@std/assert";
  *
@@ -18,8 +18,7 @@
  * }
  * const Carts = entity<Cart>("cart");
  *
- * await using system = new ActorSystem();
- * await using entities = await Entities.open(system); // in a cluster: Entities.open(system, { node })
+ * await using entities = await Entities.open(); // in a cluster: Entities.open(system, { node })
  * entities.hostInMemory(Carts, () => new Cart());
  * assertEquals(await ask(entities.at(Carts, "ada")).add({ item: "tea" }), 1);
  * ```

@@ -6,7 +6,6 @@
 import type { ActorSystem } from "../../actor/system.ts";
 import type { CloseDeadline } from "../../keyed/close_deadline.ts";
 import type { EntityNode } from "../../sharding/protocol/peers.ts";
-import { MemoryStore } from "../../store/memory/store.ts";
 import type { Store } from "../../store/store.ts";
 import { platform } from "./server_platform.ts";
 import type { StoreLocation } from "./store_location.ts";
@@ -53,6 +52,11 @@ export type OpenReplica = (url: string, opening: PendingOpen) => Promise<void>;
 /** Opens the store, the node if there is one, and the entities. */
 export async function openParts(where: StoreLocation, opening: PendingOpen): Promise<void> {
   if (where.is === "postgres") return await (await platform.loadReplica())(where.url, opening);
-  const store = opening.parts.use(where.is === "memory" ? new MemoryStore() : await platform.openSqlite(where.path));
+  const store = opening.parts.use(await (where.is === "memory" ? openMemory() : platform.openSqlite(where.path)));
   await opening.openEntities({ store });
+}
+
+async function openMemory(): Promise<Store & AsyncDisposable> {
+  const { MemoryStore } = await import("../../store/memory/store.ts");
+  return new MemoryStore();
 }

@@ -20,7 +20,8 @@ import { type OpenOptions, openParts } from "../opening/parts.ts";
 import type { StoreLocation } from "../opening/store_location.ts";
 import { forgetSubclasses } from "../../keyed/value/rejections.ts";
 import { withOwnClasses } from "./value_transfer.ts";
-import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "./limits.ts";
+import { RELOAD_CALLS_MS } from "./limits.ts";
+import { closeOwnSystem, CLOSING_STEPS_MS } from "../keyed/closing.ts";
 
 /** Opens an `EntitiesCore` on a system, store and node that are already open. */
 export type OpenCore = (system: ActorSystem, options: EntitiesOptions) => Promise<EntitiesCore>;
@@ -59,10 +60,7 @@ export class Generation {
     const { surviveUnhandledRejections = false } = options;
     const system = new ActorSystem({ surviveUnhandledRejections });
     let core: EntitiesCore | undefined;
-    // A backlog that has had its time must not run once the entities have closed.
-    parts.defer(() =>
-      core?.ownActors === "unfinished" ? system.shutdown({ drain: false }) : system[Symbol.asyncDispose]()
-    );
+    parts.defer(() => closeOwnSystem(system, core));
     const openEntities = async (on: EntitiesOptions): Promise<CloseDeadline> => {
       core = await openCore(system, on);
       return core.deadline;

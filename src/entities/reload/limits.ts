@@ -3,9 +3,6 @@
  * @module
  */
 
-/** How long entities that own their store wait for running steps at close. Most platforms allow 10 to 30 s. */
-export const CLOSING_STEPS_MS = 10_000;
-
 /** How long a hot reload waits for the calls in flight before it closes the old entities. */
 export const RELOAD_CALLS_MS = 10_000;
 

@@ -4,7 +4,7 @@
  */
 
 import { refuseUnknown } from "../../base/options/check_options.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../../durable/known_options.ts";
 import type { OpenOptions } from "../opening/parts.ts";
 import { platform } from "../opening/server_platform.ts";
 import { parseStoreLocation, storeIdentityOf, type StoreLocation } from "../opening/store_location.ts";

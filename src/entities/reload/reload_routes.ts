@@ -26,7 +26,7 @@ import { throwWithOwnClass, withOwnClasses } from "./value_transfer.ts";
 import { DuplicateDeclarationCheck } from "./declared_twice.ts";
 import { ForwardedFeeds } from "./forwarded_feeds.ts";
 import type { Generation } from "./generation.ts";
-import { CLOSING_STEPS_MS } from "./limits.ts";
+import { CLOSING_STEPS_MS } from "../keyed/closing.ts";
 import type { OpenStore } from "./open_store.ts";
 
 /** The operations that only wait for a workflow, possibly forever. They are reissued after a hot reload. */

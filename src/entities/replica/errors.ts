@@ -5,7 +5,8 @@
 
 import { isLoopback, parseAddress } from "../../../remote/spi.ts";
 import type { Leaseholder } from "../../store/postgres/replica_table.ts";
-import { StoreError } from "../../keyed/errors.ts";
+// Importing the entry keeps esbuild from cutting its code into further chunks, which would add 3 KB.
+import { StoreError } from "../mod.ts";
 import { textOf } from "../../actor/spi.ts";
 import { BUSY_GIVE_UP_MS } from "./limits.ts";
 import { needTunnel } from "./names.ts";

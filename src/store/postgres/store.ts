@@ -5,9 +5,8 @@
 
 import { StoreError } from "../../keyed/errors.ts";
 import { type Compaction, compactionResultOf, type CompactOptions } from "../compaction.ts";
-import type { Backend, ProgressOptions, Store } from "../store.ts";
+import { type Backend, PROGRESS_OPTIONS, type ProgressOptions, type Store } from "../store.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import type { PgPool, PostgresJsClient } from "./client.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { exportStream } from "./export.ts";
@@ -193,7 +192,7 @@ export class PostgresStore implements Store {
    * ```
    */
   async import(lines: ReadableStream<Uint8Array>, options: ProgressOptions = {}): Promise<void> {
-    refuseUnknown(KNOWN_OPTIONS.progress, options);
+    refuseUnknown(PROGRESS_OPTIONS, options);
     await importLines(this.#engine, lines, {
       signal: this.#withCloseSignal(options.signal),
       onProgress: options.onProgress,

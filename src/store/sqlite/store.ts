@@ -7,9 +7,8 @@ import { unixMs } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { StoreError } from "../../keyed/errors.ts";
 import { compactActors, type Compaction, compactionResultOf, type CompactOptions } from "../compaction.ts";
-import type { Backend, ProgressOptions, Store } from "../store.ts";
+import { type Backend, PROGRESS_OPTIONS, type ProgressOptions, type Store } from "../store.ts";
 import { refuseMisplaced, refuseUnknown } from "../../base/options/check_options.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
 import { SqliteEngine } from "./engine.ts";
 import { RawDatabaseFile } from "./raw_file.ts";
 import { openFile } from "./open.ts";
@@ -275,7 +274,7 @@ export class SqliteStore implements Store {
   }
 
   #transferContext(options: ProgressOptions | undefined): Transfer {
-    refuseUnknown(KNOWN_OPTIONS.progress, options);
+    refuseUnknown(PROGRESS_OPTIONS, options);
     const { signal, onProgress } = options ?? {};
     return { thread: this.#thread, path: this.#path, signal: this.#withCloseSignal(signal), onProgress };
   }

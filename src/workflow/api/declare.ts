@@ -7,7 +7,7 @@ import type { AnyMessage } from "../../actor/message.ts";
 import { declared } from "../../keyed/declarations.ts";
 import { checkKindName, type JsonSafe, type Kind, type MessagesCheck, type Workflow } from "../../keyed/kind.ts";
 import { refuseMisplaced } from "../../base/options/check_options.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../known_options.ts";
 import { ENGINE } from "../carried_engine.ts";
 import * as engine from "../engine.ts";
 import type { WorkflowContext } from "./code.ts";

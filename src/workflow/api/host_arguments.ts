@@ -3,11 +3,10 @@
  * @module
  */
 
-import { declared } from "../../keyed/declarations.ts";
-import { isWorkflow, type Kind } from "../../keyed/kind.ts";
+import type { Kind } from "../../keyed/kind.ts";
 import { type KnownOptions, refuseMisplaced, refuseUnknown } from "../../base/options/check_options.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
-import { workflow, type WorkflowWithCode } from "./declare.ts";
+import { KNOWN_OPTIONS } from "../known_options.ts";
+import type { WorkflowWithCode } from "./declare.ts";
 
 /**
  * The code and the options of a kind, from the arguments that follow it in `host` or `checkHistories`.
@@ -18,7 +17,7 @@ export function codeAndOptions(
   kind: Kind,
   first: unknown,
   second: unknown,
-  known: KnownOptions = isWorkflow(kind) ? KNOWN_OPTIONS.workflow : KNOWN_OPTIONS.actor,
+  known: KnownOptions = KNOWN_OPTIONS.workflow,
 ): [code: unknown, options: object] {
   const { name, code } = kind as Partial<WorkflowWithCode<never>> & Kind;
   if (code === undefined || !("~workflow" in kind)) {

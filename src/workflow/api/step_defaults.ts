@@ -6,7 +6,7 @@
 import type { EveryField } from "../../keyed/optional.ts";
 import { checkNumber } from "../../base/options/check_number.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../known_options.ts";
 import type { StepContext, StepOptions } from "./code.ts";
 
 /**

@@ -10,7 +10,7 @@ import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { refuseMisplaced, refuseUnknown } from "../../base/options/check_options.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { checkKey, typeIn } from "../../keyed/kind.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../known_options.ts";
 import { optional } from "../../keyed/optional.ts";
 import { throwCallError } from "../../keyed/attempt_scope.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";

@@ -11,7 +11,7 @@ import { refuseMisplaced, refuseUnknown } from "../../base/options/check_options
 import type { AnyMessage } from "../../actor/message.ts";
 import { randomUuid } from "../../base/random.ts";
 import type { Kind } from "../../keyed/kind.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../known_options.ts";
 import { decode, encode } from "../../keyed/value/storable.ts";
 import { checkSize, encodeValue } from "../../store/value/workflow_values.ts";
 import type { MapOptions, StepContext, StepOptions, TransactionContext, WorkflowContext } from "../api/code.ts";

@@ -5,7 +5,7 @@
 
 import { refuseUnknown } from "../../base/options/check_options.ts";
 import { type Kind, shown } from "../../keyed/kind.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../known_options.ts";
 import { optional } from "../../keyed/optional.ts";
 import type { Routes } from "../../keyed/routes.ts";
 import { askQueue, type GroupOptions, type QueueDetails, queueDetails } from "../../workflow/queue/client.ts";

@@ -8,7 +8,7 @@ import { randomUuid } from "../../base/random.ts";
 import { EntityAddress } from "../../keyed/entity_ref.ts";
 import type { Routes } from "../../keyed/routes.ts";
 import { checkKey } from "../../keyed/kind.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../known_options.ts";
 import { OPERATION_TIMEOUT_MS } from "../../keyed/limits.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
 import { decodeValue } from "../../store/value/workflow_values.ts";

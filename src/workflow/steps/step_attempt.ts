@@ -10,7 +10,7 @@ import { asAbortReason } from "../../actor/runtime/reporting/own_aborts.ts";
 import { giveUpQuietly } from "../../actor/runtime/reporting/unhandled_asks.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
 import { warnOnce } from "../../base/log.ts";
-import { KNOWN_OPTIONS } from "../../keyed/known_options.ts";
+import { KNOWN_OPTIONS } from "../known_options.ts";
 import { enclosingAttempt, runInAttempt } from "../../keyed/attempt_scope.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
 import { decodeValue, encodeValue } from "../../store/value/workflow_values.ts";
