@@ -6,6 +6,7 @@
 
 import { type Clock, type ClockTimer, Heap, isDueBefore } from "../../actor/spi.ts";
 import { ManualClock, type SeededRandom } from "../spi.ts";
+import { OnDemand } from "../../base/waiting/on_demand.ts";
 
 interface Event {
   readonly dueAt: number;
@@ -36,6 +37,11 @@ export class SimulatedTime {
   /** Resolves in a later turn of the event loop. Until then, `settle` waits. */
   yield(): Promise<void> {
     return this.#clock.yield();
+  }
+
+  /** Loads the library's remaining code while the time stands still. Returns undefined if there is none. */
+  loadLibrary(): Promise<unknown> | undefined {
+    return OnDemand.loadAll(this.#clock);
   }
 
   /** Waits until all work at the current time is done. */

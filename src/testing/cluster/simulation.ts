@@ -160,6 +160,9 @@ export class Simulation {
       reach: (store, at = "store") =>
         distantStore(store, (call, mayBeLate = false) => this.#call(process, at, call, mayBeLate)),
     };
+    // An import takes real time, so one in the middle of a run would keep a seed from repeating.
+    const loading = this.#time.loadLibrary();
+    if (loading !== undefined) await loading;
     return await this.run(Promise.resolve(program(simulated)), limitMs);
   }
 
