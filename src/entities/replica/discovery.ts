@@ -24,7 +24,7 @@ import {
   SILENT_MS,
   STARTING_LOOK_MS,
 } from "./limits.ts";
-import { isPortless, needTunnel } from "./names.ts";
+import { isPortless, needTunnel } from "../../../cluster/node/replica_names.ts";
 
 /** What a {@linkcode Discovery} needs. */
 export interface DiscoveryOptions {

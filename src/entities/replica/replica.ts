@@ -17,7 +17,7 @@ import { LEAVE_TIMEOUT_MS } from "../../../cluster/node/limits.ts";
 import { addressFrom, defaultAddress } from "./address.ts";
 import { Discovery } from "./discovery.ts";
 import { FORGET_MS, PORT_TIMING, PORTLESS_TIMING } from "./limits.ts";
-import { newReplicaName } from "./names.ts";
+import { newReplicaName } from "../../../cluster/node/replica_names.ts";
 import { ReplicaTransport } from "./transport.ts";
 import { subscribe } from "./tunnel/notifications.ts";
 import { Tunnel } from "./tunnel/tunnel.ts";

@@ -12,7 +12,7 @@ import type { ReplicaTable } from "../../store/postgres/replica_table.ts";
 import { CinemaError, onAbort } from "../../actor/spi.ts";
 import { formatAddress } from "../../../cluster/node/format_address.ts";
 import { systemLookup } from "../../../cluster/node/system_lookup.ts";
-import { isPortless, needTunnel } from "./names.ts";
+import { isPortless, needTunnel } from "../../../cluster/node/replica_names.ts";
 import type { Tunnel } from "./tunnel/tunnel.ts";
 
 /** The port in the address of a replica that has none. An address must have one. */

@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Discovery, type DiscoveryOptions } from "../../../../src/entities/replica/discovery.ts";
-import { newReplicaName } from "../../../../src/entities/replica/names.ts";
+import { newReplicaName } from "../../../../cluster/node/replica_names.ts";
 import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem, type LogRecord, setLogger } from "../../../../mod.ts";
 import { Entities, MemoryStore, StoreError } from "../../../../src/durable/mod.ts";

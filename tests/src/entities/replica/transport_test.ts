@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { newReplicaName } from "../../../../src/entities/replica/names.ts";
+import { newReplicaName } from "../../../../cluster/node/replica_names.ts";
 import { ReplicaTransport } from "../../../../src/entities/replica/transport.ts";
 import { Tunnel } from "../../../../src/entities/replica/tunnel/tunnel.ts";
 import type { Leaseholder, Leases } from "../../../../src/store/postgres/replica_table.ts";

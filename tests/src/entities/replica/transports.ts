@@ -1,4 +1,4 @@
-import { newReplicaName } from "../../../../src/entities/replica/names.ts";
+import { newReplicaName } from "../../../../cluster/node/replica_names.ts";
 import { ReplicaTransport } from "../../../../src/entities/replica/transport.ts";
 import type { TunnelConnection } from "../../../../src/entities/replica/tunnel/connection.ts";
 import { Tunnel, type TunnelOptions } from "../../../../src/entities/replica/tunnel/tunnel.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { randomUuid } from "../../actor/spi.ts";
+import { randomUuid } from "../../src/actor/spi.ts";
 
 /** Such a name is also the host in the replica's address. It never resolves (RFC 6761). */
 const PORTLESS = /^replica-[\da-f]+\.invalid$/;
