@@ -28,3 +28,9 @@ export function isPortless(name: string): boolean {
 export function needTunnel(one: string, other: string): boolean {
   return isPortless(one) || isPortless(other);
 }
+
+/**
+ * How long a busy replica may keep renewing its lease without becoming a member. No firewall hides one without a port,
+ * so that is taken to be busy too.
+ */
+export const BUSY_GIVE_UP_MS = 60_000;

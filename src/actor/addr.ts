@@ -312,3 +312,10 @@ export interface Addr<in M extends AnyMessage & CompilerHint<"for a class, write
  * ```
  */
 export type AnyAddr = Addr<never>;
+
+/**
+ * The address of one actor, as opposed to that of a name or an entity.
+ *
+ * @ignore
+ */
+export type LiveAddress = ActorRef<never> & { readonly name?: never; readonly key?: never };

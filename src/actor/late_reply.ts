@@ -3,7 +3,7 @@
  * @module
  */
 
-import { isRejection } from "./errors/errors.ts";
+import { isRejection } from "../values/rejection.ts";
 import { isAbortBy } from "../base/waiting/aborts.ts";
 import { isThenable } from "../base/waiting/thenable.ts";
 

@@ -15,7 +15,7 @@ export {
   untilSocketPoll,
 } from "../base/clock.ts";
 export type { ClusterEvent, ClusterMember, NodeStatus } from "./cluster_events.ts";
-export { CinemaError } from "./errors/errors.ts";
+export { CinemaError } from "../base/cinema_error.ts";
 export { Events, type TroubleEvent, type TroubleListener } from "./events.ts";
 export { onAbort } from "../base/waiting/abort_listeners.ts";
 export { backoffMs } from "../base/waiting/backoff.ts";
@@ -99,7 +99,8 @@ export { trimmingErrors, trimmingRequests } from "../values/trimmed_errors.ts";
 export { typedArrayNamed, typedArrayOf } from "../values/typed_arrays.ts";
 export { ValueError } from "../values/value_error.ts";
 export { type JsonLook, jsonLoss } from "../values/json_loss.ts";
-export type { JsonCarries, JsonLoss, LiveAddress, LiveStream } from "../values/types.ts";
+export type { JsonCarries, JsonLoss, LiveStream } from "../values/types.ts";
+export type { LiveAddress } from "./addr.ts";
 export { typeOf } from "./runtime/sending/envelope.ts";
 export { causeChainOf } from "../base/waiting/aborts.ts";
 export { hasLogger, warn, warnOnce, writeLog } from "../base/log.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { AnyAddr } from "./addr.ts";
-import { CinemaError } from "./errors/errors.ts";
+import { CinemaError } from "../base/cinema_error.ts";
 import type { Cell } from "./runtime/life/cell.ts";
 import { addStartWait } from "./runtime/life/start_wait.ts";
 import { noteWait } from "./runtime/sending/deadlocks.ts";

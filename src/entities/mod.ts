@@ -3,7 +3,7 @@
  * @module
  */
 
-export { Rejection } from "../actor/errors/errors.ts";
+export { Rejection } from "../values/rejection.ts";
 export { ask, tell } from "../actor/methods.ts";
 export {
   DurableActor,

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { CinemaError } from "../actor/errors/errors.ts";
+import { CinemaError } from "../base/cinema_error.ts";
 import { brand } from "../base/platform/brand.ts";
 import { MailboxFullError, MessageError } from "../actor/errors/message_errors.ts";
 

@@ -4,7 +4,8 @@
  */
 
 import type { MessagesOf, ReservedType } from "../actor/actor.ts";
-import type { JsonCarries, LiveAddress, LiveStream } from "../values/types.ts";
+import type { JsonCarries, LiveStream } from "../values/types.ts";
+import type { LiveAddress } from "../actor/addr.ts";
 import type { AnyMessage, Reply } from "../actor/message.ts";
 import { refuseMisplaced } from "../base/options/check_options.ts";
 import { declared } from "./declarations.ts";

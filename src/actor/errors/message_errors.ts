@@ -3,7 +3,7 @@
  * @module
  */
 
-import { CinemaError } from "./errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
 import { brand } from "../../base/platform/brand.ts";
 import type { Outcome } from "./outcome.ts";
 

@@ -5,7 +5,7 @@
  */
 
 import type { Clock, ClockTimer } from "../../base/clock.ts";
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Delay } from "../../base/waiting/delay.ts";
 import type { DurableProbe } from "../../actor/runtime/reporting/instrument.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Clock, ClockTimer } from "../../base/clock.ts";
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
 import { virtualTimes } from "../../base/waiting/virtual_time.ts";

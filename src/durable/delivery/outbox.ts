@@ -5,7 +5,7 @@
  */
 
 import type { Clock, ClockTimer } from "../../base/clock.ts";
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import type { Reports } from "../../actor/runtime/reporting/reports.ts";
 import { scheduleInBackground } from "../../base/waiting/background_timer.ts";
 import { STUCK_AFTER_MS } from "../../base/limits.ts";

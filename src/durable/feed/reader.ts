@@ -7,7 +7,7 @@
  * @module
  */
 
-import { CinemaError } from "../../actor/errors/errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
 import { ActorHeldError } from "../../keyed/errors.ts";
 import { type CachedSegment, type EventBatch, eventsOf } from "./cache.ts";
 import { type Cursor, encodeCursor, NO_EVENT } from "./cursor.ts";

@@ -7,7 +7,7 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import { isRejection } from "../../actor/errors/errors.ts";
+import { isRejection } from "../../values/rejection.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Delay } from "../../base/waiting/delay.ts";
 import type { AnyMessage } from "../../actor/message.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { CinemaError } from "../../actor/errors/errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import { PROJECTION_ABSENT_MS } from "../leases/limits.ts";

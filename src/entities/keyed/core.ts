@@ -4,7 +4,7 @@
  */
 
 import type { SendOptions } from "../../actor/addr.ts";
-import { CinemaError } from "../../actor/errors/errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
 import { ENTITIES_CLOSED } from "../../actor/runtime/reporting/disposal.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import type { ActorSystem } from "../../actor/system.ts";

@@ -3,7 +3,8 @@
  * @module
  */
 
-import { CinemaError, isRejection } from "../../actor/errors/errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
+import { isRejection } from "../../values/rejection.ts";
 import { Events } from "../../actor/events.ts";
 import { textOf } from "../../base/data/error_text.ts";
 import { lineOf } from "../../base/data/short_text.ts";

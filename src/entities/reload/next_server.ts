@@ -5,7 +5,7 @@
  */
 
 import { systemClock } from "../../base/clock.ts";
-import { CinemaError } from "../../actor/errors/errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
 import { Delay } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { warn } from "../../base/log.ts";

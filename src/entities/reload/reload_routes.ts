@@ -5,7 +5,7 @@
 
 import type { SendOptions, SendResult, TrySendResult } from "../../actor/addr.ts";
 import { systemClock } from "../../base/clock.ts";
-import { CinemaError } from "../../actor/errors/errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { Delay } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { isRejection } from "../../actor/errors/errors.ts";
+import { isRejection } from "../../values/rejection.ts";
 import { CLASS_PREFIX, hasOwnClasses, registeredName } from "../../values/classes.ts";
 import { valueOfText } from "../../values/decode.ts";
 import { textOfValue } from "../../values/encode.ts";

@@ -13,7 +13,6 @@ import { type Clock, ignore, sleep, Sleeper, warn } from "../../actor/spi.ts";
 import type { ClusterNode } from "../../../cluster/node/cluster_node.ts";
 import { cutOffWarning, notReplicaError, unreachableError } from "./errors.ts";
 import {
-  BUSY_GIVE_UP_MS,
   BUSY_JOIN_MS,
   CUT_OFF_LOOKS,
   GIVE_UP_MS,
@@ -24,7 +23,7 @@ import {
   SILENT_MS,
   STARTING_LOOK_MS,
 } from "./limits.ts";
-import { isPortless, needTunnel } from "../../../cluster/node/replica_names.ts";
+import { BUSY_GIVE_UP_MS, isPortless, needTunnel } from "../../../cluster/node/replica_names.ts";
 
 /** What a {@linkcode Discovery} needs. */
 export interface DiscoveryOptions {

@@ -8,8 +8,7 @@ import type { Leaseholder } from "../../store/postgres/replica_table.ts";
 // Importing the entry keeps esbuild from cutting its code into further chunks, which would add 3 KB.
 import { StoreError } from "../mod.ts";
 import { textOf } from "../../actor/spi.ts";
-import { BUSY_GIVE_UP_MS } from "./limits.ts";
-import { needTunnel } from "../../../cluster/node/replica_names.ts";
+import { BUSY_GIVE_UP_MS, needTunnel } from "../../../cluster/node/replica_names.ts";
 
 const ONE_PROCESS = "Where instances cannot connect to each other, as on Cloud Run, stop the running one and use one " +
   "process with Entities.open(system, { store }): a new instance then replaces the old one";

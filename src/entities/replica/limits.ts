@@ -18,9 +18,6 @@ export const JOIN_MS = 2_000;
  */
 export const GIVE_UP_MS = 8_000;
 
-/** {@linkcode GIVE_UP_MS} for a busy replica. No firewall hides one without a port, so that is taken to be busy too. */
-export const BUSY_GIVE_UP_MS = 60_000;
-
 /** {@linkcode JOIN_MS} beside a busy replica. A longer attempt would log that the addresses may be wrong. */
 export const BUSY_JOIN_MS = 5_000;
 

@@ -6,13 +6,13 @@
 import type { Actor } from "../../actor/actor.ts";
 import { type KnownOptions, refuseUnknown } from "../../base/options/check_options.ts";
 import { SPAWN_OPTIONS } from "../../actor/known_options.ts";
-import type { Addr } from "../../actor/addr.ts";
+import type { Addr, LiveAddress } from "../../actor/addr.ts";
 import { AFTER_TURN, type DurableHooks, IS_RESENT_TO, LABEL } from "../../actor/runtime/life/durable_hooks.ts";
 import type { Cell } from "../../actor/runtime/life/cell.ts";
 import { classNameOf } from "../../actor/runtime/life/incarnation.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import type { SpawnOptions } from "../../actor/options.ts";
-import type { JsonCarries, JsonLoss, LiveAddress } from "../../values/types.ts";
+import type { JsonCarries, JsonLoss } from "../../values/types.ts";
 import { checkIdleTimeout, checkKey } from "../kind.ts";
 import { IDLE_TIMEOUT_MS } from "../limits.ts";
 import { keyOf } from "../entity_id.ts";

@@ -6,7 +6,8 @@
 import type { Addr, SendResult, TrySendResult } from "../../actor/addr.ts";
 import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
 import type { Clock, ClockTimer } from "../../base/clock.ts";
-import { isRejection, SystemClosedError } from "../../actor/errors/errors.ts";
+import { SystemClosedError } from "../../actor/errors/errors.ts";
+import { isRejection } from "../../values/rejection.ts";
 import { ENTITIES_CLOSED } from "../../actor/runtime/reporting/disposal.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { classesStoodInFor, standInFor } from "../../base/platform/brand.ts";
 import { registeredName, registeredPrototype, typeOfValue } from "../../values/classes.ts";
 import { asJson } from "../../values/fallbacks.ts";

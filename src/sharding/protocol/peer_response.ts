@@ -4,7 +4,7 @@
  */
 
 import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
-import { isRejection } from "../../actor/errors/errors.ts";
+import { isRejection } from "../../values/rejection.ts";
 import {
   ActorFailedError,
   HandlerAbandonedError,

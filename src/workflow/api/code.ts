@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Rejection } from "../../actor/errors/errors.ts";
+import type { Rejection } from "../../values/rejection.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../../actor/message.ts";
 import type { Entity, JsonSafe, Workflow } from "../../keyed/kind.ts";
 import type { EntityRef } from "../../keyed/entity_ref.ts";

@@ -3,7 +3,8 @@
  * @module
  */
 
-import { CinemaError, Rejection } from "../../actor/errors/errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { brand } from "../../base/platform/brand.ts";
 import { keepStart } from "../../base/data/short_text.ts";
 import { ERROR_LENGTH_MAX } from "../../durable/limits.ts";

@@ -12,7 +12,7 @@
 
 import { runtimeCrypto } from "../../base/random.ts";
 import type { Clock } from "../../base/clock.ts";
-import { onNewRejection } from "../../actor/errors/errors.ts";
+import { onNewRejection } from "../../values/rejection.ts";
 import { type AsyncVariable, newAsyncVariable } from "../../base/platform/async_variable.ts";
 import { type Exchangeable, GlobalsExchange } from "../../base/platform/exchange.ts";
 import { interceptRejections } from "../../actor/runtime/reporting/rejections.ts";

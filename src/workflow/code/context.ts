@@ -4,7 +4,7 @@
  * @module
  */
 
-import { isRejection } from "../../actor/errors/errors.ts";
+import { isRejection } from "../../values/rejection.ts";
 import { textOf } from "../../base/data/error_text.ts";
 import { checkNumber, refuseText } from "../../base/options/check_number.ts";
 import { refuseMisplaced, refuseUnknown } from "../../base/options/check_options.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { randomUuid } from "../../base/random.ts";
 import { type Command, COMMANDS, type Entry, hasUndo, isNotBegun, lengthOfEntry, pageEnd } from "./commands.ts";
 import { commandsConcurrentWithFailure } from "./fork_siblings.ts";

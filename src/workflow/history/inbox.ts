@@ -3,7 +3,7 @@
  * @module
  */
 
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { withCode } from "../../keyed/error_codes.ts";
 import { isEqual } from "../../store/value/workflow_values.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { isRejection, Rejection } from "../../actor/errors/errors.ts";
+import { isRejection, Rejection } from "../../values/rejection.ts";
 import { typeOfValue } from "../../values/classes.ts";
 import { isError } from "../../values/errors.ts";
 import { asJson } from "../../values/fallbacks.ts";

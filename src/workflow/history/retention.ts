@@ -3,7 +3,7 @@
  * @module
  */
 
-import { CinemaError } from "../../actor/errors/errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
 import { refuseText } from "../../base/options/check_number.ts";
 import { IDEMPOTENCY_RETENTION_MS } from "../../keyed/limits.ts";
 import type { IdempotencyRecord } from "../../store/turn.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { withCode } from "../../keyed/error_codes.ts";
 import { NO_TAGS } from "../../store/runs.ts";
 import type { HistoryView } from "../history/lifecycle.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { checkNumber } from "../../base/options/check_number.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { withCode } from "../../keyed/error_codes.ts";

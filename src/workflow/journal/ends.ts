@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { RETRY } from "../../keyed/limits.ts";
 import { isUnderWay, phaseOf } from "../history/lifecycle.ts";
 import { retentionMsOf, tombstoneOf } from "../history/retention.ts";

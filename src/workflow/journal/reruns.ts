@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { withCode } from "../../keyed/error_codes.ts";
 import { NoRoom } from "../../keyed/errors.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import { CinemaError } from "../../actor/errors/errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { Delay, waitAtMost } from "../../base/waiting/delay.ts";

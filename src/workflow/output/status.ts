@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
-import { CinemaError } from "../../actor/errors/errors.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
 import { MessageError } from "../../actor/errors/message_errors.ts";
 import { withCode } from "../../keyed/error_codes.ts";
 import { ActorHeldError } from "../../keyed/errors.ts";

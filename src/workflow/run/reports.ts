@@ -3,7 +3,7 @@
  * @module
  */
 
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { lineOf } from "../../base/data/short_text.ts";
 import type { Reports } from "../../actor/runtime/reporting/reports.ts";
 import { LOGGED_CHARS_MAX } from "../../base/limits.ts";

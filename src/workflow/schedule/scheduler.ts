@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { warnOnce } from "../../base/log.ts";
 import { randomUuid } from "../../base/random.ts";
 import { DurableActor } from "../../durable/actor/durable_actor.ts";

@@ -6,7 +6,7 @@
  */
 
 import type { SendOptions, SendResult, TrySendResult } from "../../actor/addr.ts";
-import { isRejection } from "../../actor/errors/errors.ts";
+import { isRejection } from "../../values/rejection.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { isKeyConflict, unwrapRead } from "../../durable/actor/messages/turn_result.ts";
 import { Delivery, type Origin } from "../../keyed/delivery.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { textOf } from "../../base/data/error_text.ts";
 import { NotStoredError, StoreLostError } from "../../keyed/errors.ts";
 import type { ReceiptIds } from "../../durable/repair/receipts.ts";

@@ -7,7 +7,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { hash } from "../../base/data/rendezvous.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { driverErrorOf, IN_FAILED_TRANSACTION } from "../../store/postgres/transaction.ts";
 import { HeldError } from "../api/errors.ts";
 import type { Step } from "../code/pending.ts";

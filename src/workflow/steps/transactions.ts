@@ -13,7 +13,7 @@ import { backoffMs } from "../../base/waiting/backoff.ts";
 import { sleep, Sleeper, waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { VirtualTime } from "../../base/waiting/virtual_time.ts";
-import { Rejection } from "../../actor/errors/errors.ts";
+import { Rejection } from "../../values/rejection.ts";
 import { StoreError } from "../../keyed/errors.ts";
 import {
   type CommitRecordRows,

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertGreater, assertLessOrEqual, assertThrows } 
 import type { DirectoryPage } from "../../../cluster/directory/entry.ts";
 import { PAGE_MAX } from "../../../cluster/directory/limits.ts";
 import { OwnEntries, REMOVALS_KEPT } from "../../../cluster/directory/own_entries.ts";
-import { CinemaError } from "../../../src/actor/errors/errors.ts";
+import { CinemaError } from "../../../src/base/cinema_error.ts";
 import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { heavyTest } from "../../support/long.ts";
 

@@ -5,7 +5,7 @@
 
 import type { ActorRef } from "../../addr.ts";
 import { type Clock, type ClockTimer, queueRealMicrotask } from "../../../base/clock.ts";
-import { CinemaError } from "../../errors/errors.ts";
+import { CinemaError } from "../../../base/cinema_error.ts";
 import type { DeadLetterReason } from "../../events.ts";
 import { DROPS_REPORTED_EVERY_MS } from "../../../base/limits.ts";
 import type { LogRecord } from "../../../base/log_record.ts";

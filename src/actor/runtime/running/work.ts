@@ -4,7 +4,7 @@
  */
 
 import type { ClockTimer } from "../../../base/clock.ts";
-import { isRejection } from "../../errors/errors.ts";
+import { isRejection } from "../../../values/rejection.ts";
 import type { DeadLetterReason } from "../../events.ts";
 import { isLateReply, type LateReply, type LateReplyRuntime, promiseReply } from "../../late_reply.ts";
 import type { AnyMessage } from "../../message.ts";

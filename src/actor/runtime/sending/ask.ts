@@ -5,7 +5,8 @@
 
 import type { SendOptions } from "../../addr.ts";
 import { AskTimeoutError, localStateOf } from "../../errors/ask_timeout_error.ts";
-import { firstCauseOf, isRejection } from "../../errors/errors.ts";
+import { firstCauseOf } from "../../errors/errors.ts";
+import { isRejection } from "../../../values/rejection.ts";
 import { disposalHint } from "../reporting/disposal.ts";
 import { codeIn, isWrapped, typeOf, Wrapper } from "./envelope.ts";
 import type { AnyMessage } from "../../message.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Rejection } from "../../../actor/errors/errors.ts";
+import type { Rejection } from "../../../values/rejection.ts";
 import type { AnyMessage } from "../../../actor/message.ts";
 
 /**
