@@ -28,6 +28,8 @@ import { cellsOf } from "../../actor/runtime/life/finishing.ts";
 import { Placeholder } from "../../actor/runtime/life/placeholder.ts";
 import { cellOf } from "../../actor/runtime/sending/sending.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
+import { type Backoff, backoffMs } from "../../base/waiting/backoff.ts";
+import { Delay } from "../../base/waiting/delay.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import type { StopReason, Terminated } from "../../actor/watch.ts";
 import type { CarriedStates } from "./carried_states.ts";
@@ -51,6 +53,9 @@ const DRAIN_GRACE_MS = 25_000;
 
 /** After this many failures in a row, the cause is probably the node, and not a message. */
 const NODE_FAULT_FAILURES = 2;
+
+/** The pauses after failed starts. Ten starts span 11 s, and one pause hardly delays a close. */
+const START_BACKOFF: Backoff = { minMs: 100, maxMs: 2_000 };
 
 /** The wait of an actor for its predecessors. */
 interface PredecessorWait extends PromiseWithResolvers<void> {
@@ -226,12 +231,12 @@ export class ExclusiveActors extends InMemoryActors {
   }
 
   /** Spawns an actor, which gets the key directly after `previous`, or else after all earlier actors. */
-  #spawn(entityId: string, previous?: Cell): Cell {
+  #spawn(entityId: string, previous?: Cell, pauseMs = 0): Cell {
     this.hasStartedAny = true;
     const mustWait = this.holds(entityId);
     // Only rare actors get closures, which would add half to the size of an idle one.
-    const cell = mustWait || this.#states !== undefined || this.#suspension !== undefined
-      ? this.#spawnPlaceholder(entityId)
+    const cell = mustWait || pauseMs > 0 || this.#states !== undefined || this.#suspension !== undefined
+      ? this.#spawnPlaceholder(entityId, pauseMs)
       : this.#spawnWith(entityId, this.#kind.factory, this.#hooks);
     this.locks.request(entityId, cell, previous);
     if (mustWait) this.#beginWait(entityId, cell);
@@ -242,7 +247,9 @@ export class ExclusiveActors extends InMemoryActors {
    * Spawns a placeholder, which only provides the mailbox. The real factory is called once the predecessor has ended,
    * because a constructor may load or acquire something that the predecessor still uses.
    */
-  #spawnPlaceholder(entityId: string): Cell {
+  #spawnPlaceholder(entityId: string, pauseMs: number): Cell {
+    let pause = pauseMs > 0 ? new Delay(this.#context.clock, pauseMs) : undefined;
+    pause?.over.then(() => pause = undefined);
     let factoryCalls = 0;
     const create = (): AnyActor =>
       factoryCalls++ === 0
@@ -254,13 +261,14 @@ export class ExclusiveActors extends InMemoryActors {
       ...this.#hooks,
       [CLASS_NAME]: this.#kind.className,
       [STARTS_AFTER]: () =>
-        this.#predecessorWaits.get(cell)?.promise ??
+        this.#predecessorWaits.get(cell)?.promise ?? pause?.over ??
           (Object.is(cell.loop.actorClass, Placeholder) ? this.#suspension?.promise : undefined),
       ...this.#states && {
         [ON_STARTED]: () => this.#states!.delete(entityId),
         [ON_DRAINED]: (actor: unknown) => void this.#drainedActors.set(cell, actor as AnyActor),
       },
     });
+    if (pause !== undefined) cell.closed.then(pause.end);
     return cell;
   }
 
@@ -284,8 +292,10 @@ export class ExclusiveActors extends InMemoryActors {
       mailbox.failedStarts >= FAILED_STARTS_MAX;
     if (mailbox.hasEnded) return;
     const entityId = cell.options[LABEL]!;
+    // The end of the mailbox would lose its tells, so they wait out a short outage. Asks alone fail at once.
+    const waits = mailbox.failedStarts > 0 && reason === "failed" && mailbox.hasKeyTells && !this.isClosed;
     try {
-      const next = this.#spawn(entityId, cell);
+      const next = this.#spawn(entityId, cell, waits ? backoffMs(mailbox.failedStarts, START_BACKOFF) : 0);
       mailbox.passTo(next);
       this.replace(entityId, cell, next);
     } catch (error) {

@@ -154,9 +154,36 @@ test("the mailbox ends after ten failed starts in a row, and the next message st
   let failures = 10;
   await using office = await Office.open({ started: () => failures-- > 0 && jam() });
   await office.print(3);
+  await office.system.clock.advance(11_000);
   assertEquals({ starts: office.lives.length, printed: office.lives.flat() }, { starts: 10, printed: [] });
   await office.print(1);
   assertEquals(office.lives.flat(), [0]);
+});
+
+test("queued tells outlast an outage of ten seconds in which no actor of their key can start", async () => {
+  const office: Office = await Office.open({ started: () => office.system.clock.now() < 10_000 && jam() });
+  await using _ = office;
+  await office.print(1_000);
+  await office.system.clock.advance(11_000);
+  assertEquals(office.lives.flat(), range(0, 1_000));
+});
+
+test("an ask gets the error at once if no actor of its key can start", async () => {
+  await using office = await Office.open({ started: jam });
+  await assertRejects(() => ask(office.printer).print({ page: 0 }), MailboxClosedError);
+});
+
+test("a close waits for the pause after a failed start, and a stop of the system leaves no timer", async () => {
+  for (const isDrained of [true, false]) {
+    const office: Office = await Office.open({ started: () => office.system.clock.now() < 1_000 && jam() });
+    await using _ = office;
+    const { entities, system } = office;
+    await office.print(3);
+    if (isDrained) await Promise.all([entities.close(), system.clock.advance(2_000)]);
+    else await system.shutdown({ drain: false });
+    await system.clock.runUntilIdle({ maxMs: 1 });
+    assertEquals(office.lives.flat(), isDrained ? [0, 1, 2] : []);
+  }
 });
 
 test("the mailbox ends if started calls ctx.stop()", async () => {
