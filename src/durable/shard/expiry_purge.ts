@@ -1,6 +1,6 @@
 /**
  * Removes expired data from a store that is not shared. A shared store is purged as a whole, by
- * `sharding/leases/housekeeper.ts`.
+ * `leases/housekeeper.ts`.
  * @module
  */
 
