@@ -1,6 +1,6 @@
 /**
- * Recognizes a repair that was resent; see `durable/repair/receipts.ts`. A repeat joins an attempt that is still open, and
- * otherwise looks for the receipt. Meanwhile later requests for its entity wait, so that they do not overtake it.
+ * Recognizes a repair that was resent; see `durable/repair/receipts.ts`. A repeat joins an attempt that is still open,
+ * and otherwise looks for the receipt. Meanwhile later requests for its entity wait, so that they do not overtake it.
  * @module
  */
 

@@ -242,7 +242,7 @@ export class ExclusiveShards {
   }
 
   #ownedShards(): OwnedShards {
-    const { peers, ownership } = this.#options;
+    const { ownership } = this.#options;
     const heldIndexes = new Set(ownership.reserved(this.#placedKind));
     const closed: PeriodRef[] = [];
     for (const period of this.#periods.values()) {

@@ -1,6 +1,6 @@
 /**
- * What entities send to other nodes, through the interface of `src/actor/peers.ts`. The cluster layer implements that; this
- * layer does not import the cluster.
+ * What entities send to other nodes, through the interface of `src/actor/peers.ts`. The cluster layer implements that;
+ * this layer does not import the cluster.
  * @module
  */
 
