@@ -7,6 +7,7 @@ import { commitFunction } from "./commit_function.ts";
 import { IMPORT_FUNCTION } from "./import_function.ts";
 import { readFunction } from "./read_function.ts";
 import { SHARD_FUNCTION } from "./shard_function.ts";
+import { grantsSql } from "./sql.ts";
 
 /** Locks the `shard` table with a short timeout, because a migration waiting for a lock blocks all later queries. */
 export const LOCK_SHARD_TABLE =
@@ -16,19 +17,7 @@ do $lock$ begin
   lock table cinema.shard;
 end $lock$;`;
 
-/** Grants the new objects to existing writers. A grant on "all tables" does not cover objects created later. */
-const GRANTS = `-- Whoever could write to the store can use what is new.
-do $grants$
-declare
-  writer text;
-begin
-  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
-    from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
-  loop
-    execute 'grant select, insert, update, delete on cinema.release, cinema.run to ' || writer;
-    execute 'grant execute on function cinema.commit_2, cinema.read_2, cinema.change_shards_2 to ' || writer;
-  end loop;
-end $grants$;`;
+const GRANTS = grantsSql("cinema.release, cinema.run", "cinema.commit_2, cinema.read_2, cinema.change_shards_2");
 
 /**
  * The migration is purely additive, because format 1 nodes keep running during and after it. Their inserts omit the new

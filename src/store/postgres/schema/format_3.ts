@@ -7,7 +7,7 @@ import { commitFunction } from "./commit_function.ts";
 import { LOCK_SHARD_TABLE } from "./format_2.ts";
 import { IMPORT_ROWS_FUNCTION } from "./import_function.ts";
 import { readFunction } from "./read_function.ts";
-import { tagHash } from "./sql.ts";
+import { grantsSql, tagHash } from "./sql.ts";
 
 const COLLECTIONS =
   `-- The collections of actors. One without a stream was cleared or deleted, and waits for its items to be removed.
@@ -62,19 +62,10 @@ create trigger run_changed after update on cinema.run
 create trigger run_deleted after delete on cinema.run
   for each row when (old.tags <> '[]') execute function cinema.index_tags();`;
 
-/** Grants the new objects to existing writers. A grant on "all tables" does not cover objects created later. */
-const GRANTS = `-- Whoever could write to the store can use what is new.
-do $grants$
-declare
-  writer text;
-begin
-  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
-    from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
-  loop
-    execute 'grant select, insert, update, delete on cinema.collection, cinema.item, cinema.tag to ' || writer;
-    execute 'grant execute on function cinema.commit_3, cinema.read_3, cinema.take_in_3 to ' || writer;
-  end loop;
-end $grants$;`;
+const GRANTS = grantsSql(
+  "cinema.collection, cinema.item, cinema.tag",
+  "cinema.commit_3, cinema.read_3, cinema.take_in_3",
+);
 
 /** The migration is additive and rewrites no table, because nodes of formats 1 and 2 keep running throughout. */
 export const FORMAT_3: string = [

@@ -3,6 +3,8 @@
  * @module
  */
 
+import { grantsSql } from "./sql.ts";
+
 /**
  * The migration locks no table and changes no function that running nodes use. Its tables may already exist, if the
  * rows of a format 3 store were copied into tables created by a later script.
@@ -14,15 +16,5 @@ create table if not exists cinema.cluster_key(one boolean primary key default tr
 create table if not exists cinema.replica(name text collate "C" not null primary key, addr text not null,
   added_at timestamptz not null default now());
 
--- Whoever could write to the store can use what is new.
-do $grants$
-declare
-  writer text;
-begin
-  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
-    from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
-  loop
-    execute 'grant select, insert, update, delete on cinema.cluster_key, cinema.replica to ' || writer;
-  end loop;
-end $grants$;
+${grantsSql("cinema.cluster_key, cinema.replica")}
 `;

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { FIXED_PLANS } from "./sql.ts";
+import { FIXED_PLANS, grantsSql } from "./sql.ts";
 
 /** SQL for the unique id of the inbox row aliased `i`: its sequence number and timestamp. See `InboxRow.mark`. */
 export const INBOX_ROW_ID = "i.id || '@' || (extract(epoch from i.at) * 1000000)::bigint";
@@ -236,18 +236,7 @@ function listOf(functions: readonly string[]): string {
 
 const GRANTS = `revoke all on function ${listOf(PRIVILEGED_FUNCTIONS)} from public;
 
--- Whoever could write to the store can use what is new.
-do $grants$
-declare
-  writer text;
-begin
-  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
-    from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
-  loop
-    execute 'grant select, insert, update, delete on cinema.inbox to ' || writer;
-    execute 'grant execute on function ${listOf(FUNCTIONS_5)} to ' || writer;
-  end loop;
-end $grants$;`;
+${grantsSql("cinema.inbox", listOf(FUNCTIONS_5))}`;
 
 /**
  * The migration locks no table and changes no function that running nodes use. Its objects may already exist, if the

@@ -9,6 +9,7 @@
 
 import { commitFunction } from "./commit_function.ts";
 import { IMPORT_JOBS_FUNCTION, JOB_TABLES, READ_JOBS_FUNCTION } from "./jobs.ts";
+import { grantsSql } from "./sql.ts";
 
 /**
  * Precedes the verb in a call of `cinema.post`. Users grant that function by its name, so it can neither be renamed nor
@@ -80,18 +81,7 @@ ${READ_JOBS_FUNCTION}
 ${IMPORT_JOBS_FUNCTION}
 drop function cinema.commit_6;
 ${commitFunction(6)}
--- Whoever could write to the store can use what is new.
-do $grants$
-declare
-  writer text;
-begin
-  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
-    from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
-  loop
-    execute 'grant select, insert, update, delete on cinema.job, cinema.dispatcher to ' || writer;
-    execute 'grant execute on function cinema.commit_6, cinema.read_jobs, cinema.take_in_6 to ' || writer;
-  end loop;
-end $grants$;`;
+${grantsSql("cinema.job, cinema.dispatcher", "cinema.commit_6, cinema.read_jobs, cinema.take_in_6")}`;
 
 /** No node has a lease while it runs; see `upgrade.ts`. */
 export const FORMAT_6: string = [
