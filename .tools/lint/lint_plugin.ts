@@ -17,7 +17,6 @@ import {
   NARROW_TESTS,
   SANS_IO,
   TIME_HOMES,
-  WIDE_TESTS,
 } from "./layers.ts";
 import { fileURLToPath } from "node:url";
 
@@ -66,7 +65,7 @@ const layers: Deno.lint.Rule = {
 };
 
 /** The entry points for tests. Each of them loads the tools for durable actors, and with those all durable modules. */
-const TESTING_ENTRY = /(?:\/testing\/mod\.ts|^@cinema\/cinema\/testing)$/;
+const TESTING_ENTRY = /(?:\/testing\/(?:mod|spi)\.ts|^@cinema\/cinema\/testing)$/;
 
 /** The test tools that need no durable module, and the files that define them. */
 const TOOL_FILES: ReadonlyMap<string, string> = new Map([
@@ -78,7 +77,7 @@ const TOOL_FILES: ReadonlyMap<string, string> = new Map([
 const narrowImports: Deno.lint.Rule = {
   create(context) {
     const file = relativePath(context.filename);
-    if (!isIn(file, NARROW_TESTS) || isIn(file, WIDE_TESTS)) return {};
+    if (!isIn(file, NARROW_TESTS)) return {};
     return {
       ImportDeclaration({ source, specifiers }) {
         if (!TESTING_ENTRY.test(source.value)) return;

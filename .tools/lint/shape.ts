@@ -30,8 +30,8 @@ export function checkEntry({ path, text }: SourceFile): string[] {
   if (!isEntry(path)) return [];
   return statements(path, text).flatMap((node) => {
     if (node.type === "ExportNamedDeclaration" && node.source !== null) return [];
-    // A module that plugs itself in has no names.
-    if (node.type === "ImportDeclaration" && node.specifiers.length === 0) return [];
+    // That file lists the names in turn.
+    if (node.type === "ExportAllDeclaration" && node.source.value.endsWith("/mod.ts")) return [];
     const what = node.type === "ExportAllDeclaration" ? "export *" : "a statement of its own";
     return [`${path}:${lineOf(text, node.range[0])} has ${what}: an entry file only lists the names it exports`];
   });

@@ -16,9 +16,9 @@ import { plainCode } from "./plain_code.ts";
 
 /** A chunk is named after the folder that most of its modules come from, so that a stack trace tells the layer. */
 function chunkName(paths: readonly string[]): string {
-  const layers = paths.map((path) => /^(?:src\/(?=durable|web|testing|values))?(\w+)/.exec(path)![1]!);
+  const layers = paths.map((path) => /^(?:src\/)?(\w+)/.exec(path)![1]!);
   const [largest] = [...Map.groupBy(layers, (layer) => layer)].sort(([, a], [, b]) => b.length - a.length);
-  return largest === undefined || largest[0] === "src" ? "actors" : largest[0];
+  return largest?.[0] ?? "actor";
 }
 
 const [given, ...entries] = Deno.args;

@@ -30,7 +30,8 @@ export async function compile(folder: string, alsoKept: readonly string[] = []):
 
   const manifest = JSON.parse(await Deno.readTextFile(`${target}/package.json`));
   const bin = await commands();
-  await Deno.writeTextFile(`${target}/package.json`, JSON.stringify({ ...manifest, bin }, undefined, 2));
+  const completed = { ...manifest, bin, sideEffects: false };
+  await Deno.writeTextFile(`${target}/package.json`, JSON.stringify(completed, undefined, 2));
   for (const path of Object.values(bin)) await compileCommand(`${target}/${path}`);
   const exported = Object.values<{ default: string }>(manifest.exports).map((entry) =>
     entry.default.slice("./".length)

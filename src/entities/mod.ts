@@ -94,7 +94,8 @@ export type { Compaction, CompactOptions } from "../store/compaction.ts";
 export type { ProgressOptions, Store, StoredProjection } from "../store/store.ts";
 export type { Ask, EarlyOptions, WorkflowOptions, WorkflowRef, WorkflowStatus } from "../workflow/api/kind.ts";
 export type { Workflow } from "../keyed/kind.ts";
-export { workflow, type WorkflowWithCode } from "../workflow/api/declare.ts";
+export { workflow } from "../workflow/api/declare.ts";
+export type { WorkflowWithCode } from "../workflow/api/kind.ts";
 export type {
   CallOptions,
   MapOptions,

@@ -1,6 +1,6 @@
 /**
- * The internals of durable actors that higher layers may import. This is separate from `src/actor/spi.ts`, so that programs
- * without durable actors do not load it.
+ * The internals of durable actors that higher layers may import. This is separate from `src/actor/spi.ts`, so that
+ * programs without durable actors do not load it.
  * @module
  */
 export { contentHash } from "../durable/actor/messages/turn_result.ts";

@@ -1,6 +1,6 @@
 /**
- * The deadline of `close`, and the rule for giving up on the store and on other nodes. `entities/keyed/closing.ts` lists the
- * stages that it bounds.
+ * The deadline of `close`, and the rule for giving up on the store and on other nodes. `entities/keyed/closing.ts`
+ * lists the stages that it bounds.
  * @module
  */
 

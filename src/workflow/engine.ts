@@ -52,7 +52,9 @@ export const BUILT_INS: Readonly<Record<string, BuiltIn>> = {
   [SCHEDULES.name]: SCHEDULES,
 };
 
-/** Validates the options of a kind, and configures its queue. The overloads of `Entities.host` have checked the types. */
+/**
+ * Validates the options of a kind, and configures its queue. The overloads of `Entities.host` have checked the types.
+ */
 export function prepareKind(host: EngineHost, kind: Kind, first: unknown, second: unknown): HostedWorkflowKind {
   const { name } = kind;
   const [code, options] = codeAndOptions(kind, first, second);

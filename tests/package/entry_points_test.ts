@@ -50,9 +50,14 @@ const fetchedFor = (entry: string) => reachedFrom(entry, ({ code, type }) => (co
 
 for (const entry of [".", "./remote", "./cluster", "./telemetry", "./threads", "./client"]) {
   Deno.test(`the entry point "${entry}" needs no durable module, even for its types`, async () => {
-    assertEquals((await fetchedFor(entry)).filter((path) => path.startsWith("src/durable/")), []);
+    assertEquals((await fetchedFor(entry)).filter((path) => /^src\/(?:keyed|store|durable)\//.test(path)), []);
   });
 }
+
+Deno.test('the entry point "./keyed" needs no store or workflow, and loads sharding only on demand', async () => {
+  assertEquals((await fetchedFor("./keyed")).filter((path) => /^src\/(?:store|durable|workflow)\//.test(path)), []);
+  assertEquals((await loadedBy("./keyed")).filter((path) => /^(?:src\/sharding|cluster|remote)\//.test(path)), []);
+});
 
 for (const entry of ["./durable", "./web"]) {
   Deno.test(`the entry point "${entry}" loads neither the cluster nor the PostgreSQL client`, async () => {

@@ -108,7 +108,8 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
   delayOf(kind: string): Promise<void> | undefined {
     if (this.#isReleased) return undefined;
     const delay = this.#openStore.delayOf(kind);
-    // A schedule's address or an output's reader may predate a hot reload, and built-in kinds are hosted only on demand.
+    // A schedule's address or an output's reader may predate a hot reload, and built-in kinds are hosted only on
+    // demand.
     return delay ?? (kind.startsWith("cinema.") ? this.core.builtIns.found(kind) : undefined);
   }
 

@@ -11,19 +11,7 @@ import { KNOWN_OPTIONS } from "../known_options.ts";
 import { ENGINE } from "../carried_engine.ts";
 import * as engine from "../engine.ts";
 import type { WorkflowContext } from "./code.ts";
-
-/**
- * A kind of workflow that was declared with its code, so that `host` needs nothing else.
- *
- * @typeParam I The input.
- * @typeParam R The result.
- * @typeParam M The messages that the workflow receives while it runs.
- */
-export interface WorkflowWithCode<in out I, in out R = void, in out M extends AnyMessage = never>
-  extends Workflow<I, R, M> {
-  /** The workflow function, which a later version can list in {@linkcode WorkflowOptions.older}. */
-  readonly code: (input: I, ctx: WorkflowContext<I, M>) => Promise<R>;
-}
+import type { WorkflowWithCode } from "./kind.ts";
 
 /**
  * Declares a kind of workflow: an async function with durable execution, which resumes after a crash without repeating

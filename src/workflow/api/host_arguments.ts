@@ -6,7 +6,7 @@
 import type { Kind } from "../../keyed/kind.ts";
 import { type KnownOptions, refuseMisplaced, refuseUnknown } from "../../base/options/check_options.ts";
 import { KNOWN_OPTIONS } from "../known_options.ts";
-import type { WorkflowWithCode } from "./declare.ts";
+import type { WorkflowWithCode } from "./kind.ts";
 
 /**
  * The code and the options of a kind, from the arguments that follow it in `host` or `checkHistories`.

@@ -7,10 +7,11 @@ import type { SendOptions } from "../../actor/addr.ts";
 import type { CompilerHint } from "../../base/options/hint.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../../actor/message.ts";
 import type { QueueOptions } from "../queue/options.ts";
-import type { OlderCode } from "./code.ts";
+import type { OlderCode, WorkflowContext } from "./code.ts";
 import type { OutputItem, OutputOptions } from "./output.ts";
 import type { StepDefaults } from "./step_defaults.ts";
 import type { HistoryOptions, WorkflowHistory } from "./history.ts";
+import type { Workflow } from "../../keyed/kind.ts";
 
 /** Options for the {@linkcode WorkflowRef} calls that may arrive before the workflow starts. */
 export interface EarlyOptions extends SendOptions {
@@ -739,4 +740,17 @@ export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
    * @default {true for a kind that is declared with its code}
    */
   readonly strict?: boolean | undefined;
+}
+
+/**
+ * A kind of workflow that was declared with its code, so that `host` needs nothing else.
+ *
+ * @typeParam I The input.
+ * @typeParam R The result.
+ * @typeParam M The messages that the workflow receives while it runs.
+ */
+export interface WorkflowWithCode<in out I, in out R = void, in out M extends AnyMessage = never>
+  extends Workflow<I, R, M> {
+  /** The workflow function, which a later version can list in {@linkcode WorkflowOptions.older}. */
+  readonly code: (input: I, ctx: WorkflowContext<I, M>) => Promise<R>;
 }
