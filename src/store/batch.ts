@@ -65,6 +65,8 @@ export class Batch {
   readonly handled: TellId[] = [];
   /** The obsolete idempotency records to delete. They may belong to any actor. */
   readonly spent: IdempotencyRecordId[] = [];
+  /** The actors that must have no state before the commit. See `Turn.isFirst`. */
+  newActors: string[] | undefined;
   /** The distinct terms that must be the latest before the commit, and the last that it begins for each kind. */
   grants: Term[] | undefined;
   terms: Term[] | undefined;
@@ -96,6 +98,7 @@ export class Batch {
     const { entityId, state, snapshot, events, answered, spent, timers, tells, handled, index } = turn;
     if (tells !== undefined) this.#tells.push({ position, tells });
     if (handled !== undefined) this.handled.push(handled);
+    if (turn.isFirst) (this.newActors ??= []).push(entityId);
     const writes = this.#writesOf(entityId);
     if (turn.isDeleted || (turn.isRenewed && turn.isCompacted)) {
       writes.isDeleted = true;

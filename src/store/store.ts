@@ -84,7 +84,8 @@ export interface Claim {
  * - `refused`: nothing was stored, because one of its rows is invalid;
  * - `failed`: nothing was stored, because the store cannot write at all now: for example, its disk is full;
  * - `duplicate`: nothing was stored, because one of its messages is a duplicate: a tell whose row is gone, an
- *   idempotency key that already has a record, or a grant from a term that has ended;
+ *   idempotency key that already has a record, a grant from a term that has ended, or the first turn of an actor that
+ *   has a state;
  * - `fenced`: nothing was stored, because another owner has the shard;
  * - `went-back`: nothing was stored, because the store may have lost confirmed turns, as after a restart or failover;
  * - `unknown`: the outcome is not known yet; {@linkcode ExclusiveStore.settle} finds out.

@@ -147,6 +147,8 @@ export class Turn {
   term: Term | undefined;
   /** The turn's index updates. Indexes are stored as collections under a separate entity id. */
   index: { readonly entityId: string; readonly rows: ReadonlyMap<string, RowWrites> } | undefined;
+  /** Whether the turn was made without a read, and so counts as a duplicate if the actor has a row in `state`. */
+  isFirst = false;
   /** Whether the turn deletes the actor's earlier state, collections and timers. */
   isDeleted = false;
   /** Whether `state` replaces all events so far. */

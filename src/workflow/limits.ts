@@ -169,6 +169,12 @@ export const QUEUE_JOIN_MS = 15_000;
  */
 export const ADMISSION_SLACK_MS = 1_000;
 
+/**
+ * For how long the starts of a kind in a shard read their keys first, after one has assumed wrongly that its key is
+ * unused. That mistake costs the shard a commit, and a program that repeats one start tends to repeat many.
+ */
+export const USED_KEY_PAUSE_MS = 10_000;
+
 /** How many journals of waiting jobs of one kind stay in memory: about as many as one commit starts. */
 export const LOADED_JOBS_MAX = 1_000;
 

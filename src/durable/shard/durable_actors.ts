@@ -11,10 +11,21 @@ import { markUnawaited } from "../../keyed/delivery.ts";
 import { OVERLOAD } from "../../keyed/limits.ts";
 import type { Features } from "./features.ts";
 import { refuseAddresses } from "../../keyed/message_addresses.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import { type EntitySendOptions, LoadedActors } from "../../keyed/actors/loaded_actors.ts";
+
+/** Stores the starts of a kind of workflows, if possible without their actors. */
+export interface StartShortcut {
+  /** Returns undefined if the actor has to get the message. */
+  start(entityId: string, message: AnyMessage, options: EntitySendOptions | undefined): Promise<unknown> | undefined;
+  /** Called before a new actor of the kind gets its first message. */
+  spawned(entityId: string): void;
+}
 
 /** The loaded durable actors. They reply after their commit, and are told which messages have no waiting caller. */
 export class DurableActors extends LoadedActors {
+  /** By kind. */
+  readonly shortcuts: Map<string, StartShortcut> = new Map();
   readonly #deferReply: Features["deferReply"];
   readonly #host: EntityHost;
 
@@ -30,9 +41,17 @@ export class DurableActors extends LoadedActors {
 
   override send(entityId: string, message: AnyMessage, options?: EntitySendOptions): Promise<unknown> {
     refuseAddresses(entityId, message);
-    const reply = super.send(entityId, message, options);
+    const shortcut = message.type === "start" ? this.shortcuts.get(kindOf(entityId)) : undefined;
+    const reply = shortcut?.start(entityId, message, options) ?? super.send(entityId, message, options);
     if (options?.admitted !== undefined) this.#watchRemoteAsk(entityId, reply, options);
     return this.#deferReply(reply);
+  }
+
+  override find(entityId: string): Addr<AnyMessage> {
+    const isNew = this.shortcuts.size > 0 && !this.isLoaded(entityId);
+    const addr = super.find(entityId);
+    if (isNew) this.shortcuts.get(kindOf(entityId))?.spawned(entityId);
+    return addr;
   }
 
   override timedOut(entityId: string, timeoutMs: number): void {

@@ -348,7 +348,8 @@ export class MemoryShard implements ExclusiveStore {
   }
 
   /** Whether a batch handles a tell twice, or adds an idempotency record whose key already has one. */
-  #hasDuplicate({ handled, actors }: Batch): boolean {
+  #hasDuplicate({ handled, actors, newActors }: Batch): boolean {
+    if (newActors?.some((entityId) => this.#actors.get(entityId)?.state !== undefined)) return true;
     if (new Set(handled.map(idOf)).size < handled.length) return true;
     if (handled.some((tell) => !this.#outboxOf(tell)?.has(localIdOf(tell)))) return true;
     for (const [entityId, { answered }] of actors) {

@@ -9,7 +9,7 @@ import type { RowWrites } from "../rows.ts";
 import { NO_TAGS } from "../runs.ts";
 import type { Claim } from "../store.ts";
 import { DELETED } from "../turn.ts";
-import { elementOf } from "./arrays.ts";
+import { arrayOf, elementOf } from "./arrays.ts";
 import { columnsOf, COMMIT_LISTS, type ListName, UNKNOWN_TIME } from "./schema/commit_function.ts";
 import { JOB_LINES } from "./schema/jobs.ts";
 
@@ -27,6 +27,8 @@ export interface ShardCommit {
 export interface CommitArguments {
   readonly lists: readonly ListName[];
   readonly parameters: readonly string[];
+  /** Whether the parameters end with the two for first turns; see `commitOf`. */
+  readonly hasFirstTurns: boolean;
 }
 
 /** Encodes the commits of several shards as the arguments of the SQL commit function. */
@@ -44,7 +46,16 @@ export function commitArgumentsOf(commits: readonly ShardCommit[]): CommitArgume
     }
     for (const { stream: entityId, id } of batch.spent) rows.add("spent", entityId, id);
   }
-  return rows.arguments;
+  const { lists, parameters } = rows.arguments;
+  const checks = firstTurnParametersOf(commits);
+  return { lists, parameters: [...parameters, ...checks], hasFirstTurns: checks.length > 0 };
+}
+
+function firstTurnParametersOf(commits: readonly ShardCommit[]): string[] {
+  const entityIds = commits.flatMap(({ batch }) => batch.newActors ?? []);
+  if (entityIds.length === 0) return [];
+  const reads = { actor: entityIds.map((entityId, request) => ({ request, stream: entityId.toWellFormed() })) };
+  return [JSON.stringify(reads), arrayOf(commits.map(({ claim, batch }) => batch.newActors ? -1 : claim.epoch))];
 }
 
 function addWrites(rows: CommitColumns, shard: string, entityId: string, writes: ActorWrites): void {
@@ -121,7 +132,7 @@ class CommitColumns {
     }
   }
 
-  get arguments(): CommitArguments {
+  get arguments(): Pick<CommitArguments, "lists" | "parameters"> {
     const lists = LIST_NAMES.filter((list) => this.#columns[list] !== undefined);
     const parameters: string[] = [];
     for (const list of lists) {

@@ -88,10 +88,12 @@ export class CommitBatcher {
       // The commit exceeds the maximum string length.
       return { fault: { outcome: "refused", code: undefined, cause } };
     }
-    const { lists, parameters } = encoded;
-    const key = lists.join();
+    const { lists, parameters, hasFirstTurns } = encoded;
+    const key = `${lists} ${hasFirstTurns}`;
     let text = this.#sqlByLists.get(key);
-    if (text === undefined) this.#sqlByLists.set(key, text = inSchema(sql.commitOf(lists), this.#schema));
+    if (text === undefined) {
+      this.#sqlByLists.set(key, text = inSchema(sql.commitOf(lists, hasFirstTurns), this.#schema));
+    }
     return await this.#database.write(text, parameters, { category: "commits", since });
   }
 

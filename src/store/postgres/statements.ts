@@ -5,7 +5,7 @@
 
 import { PAGE_ROWS } from "../../keyed/limits.ts";
 import { PURGE_BATCH_BYTES_MAX } from "../limits.ts";
-import { columnsOf, type ListName } from "./schema/commit_function.ts";
+import { ALREADY_HANDLED, columnsOf, type ListName } from "./schema/commit_function.ts";
 import { BACKEND_PID, DURABLE_COMMIT_SQL, LEASE_INTERVAL, START_TIME, TIMELINE } from "./schema/sql.ts";
 import { FORMAT_VERSION } from "./schema/tables.ts";
 
@@ -18,13 +18,27 @@ function toOneLine(text: string): string {
  * Builds the call of the SQL commit function, with one parameter for each column of `lists`. A claim names a whole
  * timeline (see `timelines.ts`), but the stored function compares only the server's start time. So the statement
  * replaces the current timeline by that start time, and any other timeline fails the comparison.
+ *
+ * With `hasFirstTurns`, the statement takes two further parameters: the reads of those actors, and the epochs to use if
+ * one of them finds anything. An epoch of -1 makes the function leave out its part, which is reported as a duplicate.
+ * The check needs no lock, because only a shard's owner writes its actors. It calls the read function for its fixed
+ * plans: a plain query could keep scanning the table, if that was small when the statement was prepared.
  */
-export function commitOf(lists: readonly ListName[]): string {
+export function commitOf(lists: readonly ListName[], hasFirstTurns = false): string {
   const names = lists.flatMap((list) => Object.keys(columnsOf(list)).map((column) => `${list}_${column}`));
   const values = names.map((name, at) =>
     name === "claims_timeline" ? `array_replace($${at + 1}::text[], ${TIMELINE}, ${START_TIME})` : `$${at + 1}`
   );
-  return `select * from cinema.commit_6(${names.map((name, at) => `${name} => ${values[at]}`).join(", ")})`;
+  const call = (): string => `cinema.commit_6(${names.map((name, at) => `${name} => ${values[at]}`).join(", ")})`;
+  if (!hasFirstTurns) return `select * from ${call()}`;
+  const [reads, otherEpochs] = [`$${names.length + 1}::text::jsonb`, `$${names.length + 2}::bigint[]`];
+  const at = names.indexOf("claims_epoch");
+  values[at] = `case when (table used) then ${otherEpochs} else ${values[at]}::bigint[] end`;
+  return toOneLine(
+    `with used as materialized (select exists (select from cinema.read_6(${reads})))
+    select left_out, case when (table used) and (${otherEpochs})[left_out] = -1 then '${ALREADY_HANDLED}' else code end,
+      reason from ${call()}`,
+  );
 }
 /** Runs a batch of reads. An extra row with a null `request` carries the backend and the server's timeline. */
 export const READ: string = toOneLine(

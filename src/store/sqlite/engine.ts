@@ -107,6 +107,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
     if (batch.turns === 0) transaction.mustAdd("checkClaim", epoch, id, batch.before);
     else transaction.mustAdd("fence", batch.turns, epoch, id, batch.before);
     for (const { position, n } of batch.handled) transaction.mustAdd("deleteTell", position, n);
+    for (const entityId of batch.newActors ?? []) transaction.mustAdd("reserveState", entityId);
     for (const term of batch.grants ?? []) transaction.mustAdd("checkTerm", term.kind, term.id);
     for (const term of batch.terms ?? []) transaction.add("putTerm", term.kind, term.id);
     for (const [entityId, writes] of batch.actors) addWrites(transaction, entityId, writes);

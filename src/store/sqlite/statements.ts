@@ -95,6 +95,7 @@ const SQL = {
   nextEpoch: "update shard set epoch = epoch + 1, claim = ? where shard = 0",
   putState: `insert into state values(?, ?, ?, ?, ?) on conflict(stream) do update
     set seq = excluded.seq, version = excluded.version, text = excluded.text, missing = excluded.missing`,
+  reserveState: "insert into state values(?, 0, 0, '', '') on conflict(stream) do nothing",
   deleteState: "delete from state where stream = ?",
   putSnapshot: `insert into snapshot values(?, ?, ?, ?, ?) on conflict(stream) do update
     set seq = excluded.seq, version = excluded.version, text = excluded.text, missing = excluded.missing`,

@@ -49,6 +49,7 @@ import { type Version, versionNamed } from "../history/versions.ts";
 import { withNextAttempts } from "../index/pending_details.ts";
 import { RunIndex } from "../index/run_index.ts";
 import { Journal, type JournalMessage, type JournalReply, type JournalRequest } from "../journal/journal.ts";
+import { NewJobs } from "../journal/new_jobs.ts";
 import { type Progress, type Repair, replyIdOf, SUMMARY_REQUEST } from "../journal/requests.ts";
 import type { JournalHost } from "../journal/turn.ts";
 import { CODE_IS_BEHIND, type WaitId } from "../journal/wakes.ts";
@@ -143,6 +144,7 @@ export class Workflows implements RunHost, ShardWorkflows {
   readonly #replyWaiters: ResultWaiters<StepResult>;
   readonly #transactionCloser: TransactionCloser;
   readonly #parking: Parking;
+  readonly #newJobs: NewJobs | undefined;
   readonly #lent: LentJobs;
   readonly #borrowed: BorrowedJobs;
   readonly #reports: Runtime["reports"];
@@ -156,9 +158,10 @@ export class Workflows implements RunHost, ShardWorkflows {
   constructor(
     hostedWorkflow: HostedWorkflowKind,
     shard: Shard,
-    { timers: clock, clock: systemTime, deadlines, reports }: Runtime,
+    runtime: Runtime,
     emit: (event: DurableEvent) => void,
   ) {
+    const { timers: clock, clock: systemTime, deadlines, reports } = runtime;
     const { name, codes, idleTimeout } = hostedWorkflow;
     this.hostedWorkflow = hostedWorkflow;
     this.shard = shard;
@@ -227,6 +230,9 @@ export class Workflows implements RunHost, ShardWorkflows {
       foldsEvents: hostedWorkflow.admission.limits !== undefined,
       description: journalState,
     });
+    if (hostedWorkflow.admission.limits !== undefined && hostedWorkflow.admission.rerun === undefined) {
+      shard.actors.shortcuts.set(name, this.#newJobs = new NewJobs({ shard, kind: this.kind, host, runtime }));
+    }
     // The shard's previous owner may have died before it reported its last commits.
     if (hostedWorkflow.admission.limits !== undefined) hostedWorkflow.jobReporter.add(shard);
     journalState ??= { initial: this.kind.initial, codeVersions: this.kind.codeVersions };
@@ -337,6 +343,7 @@ export class Workflows implements RunHost, ShardWorkflows {
     this.#isClosed = true;
     // Aborting steps frees their permits, which must not start steps in the shards that close next.
     if (this.hostedWorkflow.process.isClosedAtOnce) this.hostedWorkflow.process.isDraining = true;
+    this.#newJobs?.close();
     this.#parking.clear();
     for (const run of this.#runs.values()) run.handOver();
     const unstored = Promise.all(this.#runs.values().filter((run) => run.hasSteps).map((run) => run.unstoredSteps()));
@@ -756,7 +763,9 @@ export class Workflows implements RunHost, ShardWorkflows {
   /** Keeps only the latest journals of waiting jobs in memory. Those save a read if their grants come soon. */
   #unloadLater(key: string): void {
     const { recentJobs, name } = this.hostedWorkflow;
-    recentJobs.push(() => this.#runs.has(key) || this.shard.actors.unload(entityIdOf(name, key)));
+    const entityId = entityIdOf(name, key);
+    if (!this.shard.actors.isLoaded(entityId)) return;
+    recentJobs.push(() => this.#runs.has(key) || this.shard.actors.unload(entityId));
     if (recentJobs.length > LOADED_JOBS_MAX) recentJobs.shift()!();
   }
 

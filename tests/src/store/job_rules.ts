@@ -5,7 +5,7 @@ import { FIRST_HEAD } from "../../../src/workflow/queue/lane.ts";
 import { compareJobs, type JobRead, type JobRow } from "../../../src/store/jobs.ts";
 import type { ExclusiveStore } from "../../../src/store/store.ts";
 import type { Turn } from "../../../src/store/turn.ts";
-import { batch, turn, Writer } from "../durable/engines.ts";
+import { batch, state, turn, Writer } from "../durable/engines.ts";
 
 /** The contract tests of `JobStore`: each rule and its check. */
 export const JOB_RULES: [sentence: string, check: (engine: ExclusiveStore) => Promise<void>][] = [];
@@ -26,8 +26,8 @@ async function keysOf(read: JobRead): Promise<string> {
 rule("A store keeps every field of a job, whatever characters its names have", async (engine) => {
   const name = 'a\t\n\0\ud800"\\{,}é';
   const job = {
-    ...{ state: "ready", group: name, priority: -1 / 3, place: 5, since: 4, run: 1_800_000_000_000, version: 7 },
-    ...{ lender: name, groupLender: "", isRated: true, isDismissed: true },
+    ...{ state: "ready", group: name, priority: -1 / 3, place: 5, since: 4, run: 1.8e12, version: 7 } as const,
+    ...{ lender: name, groupLender: "", isRated: true, isDismissed: true } as const,
   } as const;
   await (await Writer.of(engine)).write(jobTurn("deleted\tgrant\nterm", job));
   const [found] = await engine.jobsOfGroups("k", ["ready"], [name], 1);
@@ -59,7 +59,7 @@ rule("A store lists each priority and group once, and finds the first borrower o
   const heads = await engine.jobHeads("k", "waiting", FIRST_HEAD, 3);
   assertEquals(heads, [{ priority: -1e308, group: "a" }, { priority: 0, group: "b" }, { priority: 0.1, group: "a" }]);
   assertEquals(await engine.jobHeads("k", "waiting", heads[2]!, 3), [{ priority: 0.1, group: "b" }]);
-  assertEquals(await engine.jobHeads("k", "waiting", { priority: 0.1, group: undefined }, 1), [heads[2]]);
+  assertEquals(await engine.jobHeads("k", "waiting", { priority: 0.1, group: undefined }, 1), [heads[2]!]);
   assertEquals(await keysOf(engine.borrowers("k", "lender", ["p", "q", "r"])), "3 4");
   assertEquals(await keysOf(engine.borrowers("k", "groupLender", ["p", "q"])), "3");
 });
@@ -102,4 +102,15 @@ rule("A store refuses a grant from any term but the latest", async (engine) => {
   const outcomes = [await grant("1"), await begin("2"), await grant("2"), await begin("3"), await grant("2")];
   assertEquals(outcomes, ["duplicate", "stored", "stored", "stored", "duplicate"]);
   assertEquals(await keysOf(engine.jobsInStates("k", ["working"], 9)), "2");
+});
+
+rule("A store refuses the first turn of an actor that has a state, or the tombstone of one", async (engine) => {
+  const writer = await Writer.of(engine);
+  const first = (key: string) => Object.assign(jobTurn(key), { isFirst: true, state: state(`"${key}"`) });
+  await writer.write(turn("k/used", { state: state("1") }), turn("k/deleted", { state: state("", 2) }));
+  assertEquals(await writer.write(first("a"), first("used")), "duplicate");
+  assertEquals(await writer.write(first("deleted"), first("b")), "duplicate");
+  assertEquals(await writer.write(first("c"), turn("k/used", { state: state("2") })), "stored");
+  const texts = await Promise.all(["a", "used", "c"].map(async (key) => (await engine.load(`k/${key}`)).state?.text));
+  assertEquals([texts, await keysOf(engine.jobsInStates("k", ["waiting"], 9))], [[undefined, "2", '"c"'], "c"]);
 });
