@@ -8,14 +8,12 @@ import { KEY_LENGTH_MAX, KIND_LENGTH_MAX, VALUE_LENGTH_MAX } from "../keyed/limi
 import { ROW_LENGTH_MAX } from "./limits.ts";
 import { INBOX_VERBS } from "./inbox.ts";
 import { jobValuesOf } from "./job_sql.ts";
-import { ADMITTED_STATES, type JobState } from "./jobs.ts";
+import { JOB_STATES } from "./jobs.ts";
 import { lineError, LineFields, NAME_LENGTH_MAX } from "./line_fields.ts";
 import { isCollectionName } from "./row_keys.ts";
 
 /** The largest `version` or `tries` that every store can hold. */
 const INT_MAX = 2_147_483_647;
-
-const JOB_STATES: readonly JobState[] = ["delayed", "new", "waiting", ...ADMITTED_STATES];
 
 /**
  * A parsed line for the staging table. `part` is `state`, `snapshot`, `answered`, `timer`, `event`, `tell`, `row`,

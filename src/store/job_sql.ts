@@ -3,7 +3,15 @@
  * @module
  */
 
-import { ADMITTED_STATES, type JobCensus, type JobCounts, type JobRow, type JobState, type StoredJob } from "./jobs.ts";
+import {
+  ADMITTED_STATES,
+  type JobCensus,
+  type JobCounts,
+  type JobPosition,
+  type JobRow,
+  type JobState,
+  type StoredJob,
+} from "./jobs.ts";
 import { keyOf } from "../keyed/entity_id.ts";
 
 /** The columns that a journal writes, in the order of {@linkcode jobValuesOf}. */
@@ -50,6 +58,16 @@ export function jobFrom(row: readonly unknown[]): StoredJob {
   };
 }
 
+/** The columns by which a {@linkcode JobPosition} is compared. */
+export const JOB_POSITION = "group_name, priority, place, serial";
+
+/** The values of {@linkcode JOB_POSITION}. Without a position, they lie before or after all jobs, as `end` says. */
+export function positionValuesOf(position: JobPosition | undefined, end: "first" | "last"): (string | number)[] {
+  // A stored name begins with a quote.
+  if (position === undefined) return [end === "first" ? "" : "~", 0, 0, 0];
+  return [storedName(position.group), position.priority, position.place ?? 0, position.serial];
+}
+
 /** SQL expressions for the inputs of {@linkcode censusSql}. */
 export interface CensusSources {
   /** A table with a `where` clause, which selects the jobs to count. */
@@ -58,13 +76,15 @@ export interface CensusSources {
   readonly named: string;
   readonly largest: string;
   readonly oldest: string;
+  /** The aggregate that joins the distinct values of a column with commas. */
+  readonly distinct: (column: string) => string;
 }
 
 /** The number of columns that {@linkcode censusSql} selects. */
 export const CENSUS_COLUMNS = 10;
 
 /** The query that {@linkcode censusFrom} reads. The row without a group name has the totals. */
-export function censusSql({ jobs, named, largest, oldest }: CensusSources): string {
+export function censusSql({ jobs, named, largest, oldest, distinct }: CensusSources): string {
   const states = ["delayed", "waiting", ...ADMITTED_STATES];
   const counted = (state: string): string => state === "waiting" ? "'new', 'waiting'" : `'${state}'`;
   const isAdmitted = `state in ('${ADMITTED_STATES.join("', '")}')`;
@@ -73,10 +93,10 @@ export function censusSql({ jobs, named, largest, oldest }: CensusSources): stri
       min(since) filter (where state in ('new', 'waiting', 'ready', 'aside')) as since from ${jobs} group by group_name),
     listed as (select * from counts where waiting + working + idle + ready + aside > 0),
     sharing as (select group_name, lender, group_lender from ${jobs} and lender <> '' and ${isAdmitted}),
-    lent as (select group_name, count(distinct group_lender) as n from sharing where group_lender <> '' group by 1)
+    lent as (select group_name, ${distinct("group_lender")} as ids from sharing where group_lender <> '' group by 1)
     select '', ${states.map((state) => `coalesce(sum(${state}), 0)`).join(", ")}, min(since),
-      (select count(distinct lender) from sharing), (select count(*) from listed) from counts
-    union all select group_name, ${states.join(", ")}, since, coalesce(n, 0), 1 from (
+      (select coalesce(${distinct("lender")}, '') from sharing), (select count(*) from listed) from counts
+    union all select group_name, ${states.join(", ")}, since, coalesce(ids, ''), 1 from (
         select * from counts where group_name in (${named})
         union select * from (select * from listed order by waiting + ready + aside desc, 1 limit ${largest}) as largest
         union select * from (select * from listed where since is not null order by since, 1 limit ${oldest}) as oldest
@@ -90,7 +110,7 @@ export function censusFrom(rows: readonly (readonly unknown[])[]): JobCensus {
 }
 
 function countsFrom(
-  [, delayed, waiting, working, idle, ready, aside, since, borrowing]: readonly unknown[],
+  [, delayed, waiting, working, idle, ready, aside, since, lenders]: readonly unknown[],
 ): JobCounts {
   return {
     delayed: Number(delayed),
@@ -99,7 +119,7 @@ function countsFrom(
     idle: Number(idle),
     ready: Number(ready),
     aside: Number(aside),
-    borrowing: Number(borrowing),
+    lenders: new Set(JSON.parse(`[${lenders}]`)),
     since: since === null || since === "" ? undefined : Number(since),
   };
 }

@@ -4,6 +4,8 @@
  * @module
  */
 
+import { compareText } from "../keyed/key_range.ts";
+
 /** The states of a job that has begun, and so counts toward `limit` and `groupLimit`. */
 export const ADMITTED_STATES = ["working", "idle", "ready", "aside"] as const;
 
@@ -19,6 +21,8 @@ export const ADMITTED_STATES = ["working", "idle", "ready", "aside"] as const;
  * A job is `new` until the queue's `busy` policy has accepted it. Only a grant makes a job `working`.
  */
 export type JobState = "delayed" | "new" | "waiting" | typeof ADMITTED_STATES[number];
+
+export const JOB_STATES: readonly JobState[] = ["delayed", "new", "waiting", ...ADMITTED_STATES];
 
 /** Identifies one content of a job's row. Later contents of a key compare higher; see {@linkcode compareVersions}. */
 export interface JobVersion {
@@ -73,10 +77,27 @@ export type LenderField = typeof LENDERS[number];
 
 /** The jobs of a group, or of a whole kind, by state. */
 export interface JobCounts extends Readonly<Record<Exclude<JobState, "new">, number>> {
-  /** How many of the admitted jobs share the slot of a caller. */
-  readonly borrowing: number;
+  /** The ids of the callers whose slots admitted jobs share. */
+  readonly lenders: ReadonlySet<string>;
   /** Since when the oldest job that wants a slot has waited, as Unix time in milliseconds. */
   readonly since: number | undefined;
+}
+
+export const NO_JOBS: JobCounts = {
+  ...{ delayed: 0, waiting: 0, working: 0, idle: 0, ready: 0, aside: 0 },
+  lenders: new Set(),
+  since: undefined,
+};
+
+/** A position among the jobs of a kind, by group and then in the order of the queue. */
+export type JobPosition = Pick<StoredJob, "group" | "priority" | "place" | "serial">;
+
+/** The jobs between two positions. An undefined position sets no bound. */
+export interface JobRange {
+  readonly after: JobPosition | undefined;
+  readonly upTo: JobPosition | undefined;
+  /** A store may leave out the jobs beyond this number in each state. */
+  readonly limit: number;
 }
 
 /** A census of the jobs of a kind. `waiting` includes the `new` jobs. */
@@ -99,7 +120,7 @@ export interface CensusRequest {
 
 /**
  * Reads the `job` table across all shards. Each call reads one snapshot. Jobs are ordered by priority, `place` and
- * `serial`. Except for a census, the cost of a read depends only on its result.
+ * `serial`. The cost of a read depends only on its result, or on the number that it is asked to visit.
  */
 export interface JobStore {
   /** The first `limit` jobs of each of the groups in each of the states. */
@@ -110,8 +131,9 @@ export interface JobStore {
   borrowers(kind: string, field: LenderField, ids: readonly string[]): JobRead;
   /** The next `limit` distinct pairs of priority and group that have a job in `state`. */
   jobHeads(kind: string, state: JobState, after: JobHead, limit: number): Promise<readonly JobHead[]>;
-  /** Counts the jobs of a kind, or only those of one group. It visits all of them. */
-  countJobs(kind: string, group: string | undefined, request: CensusRequest): Promise<JobCensus>;
+  /** The first job after a position that is the `count`th of its state, if there is one. */
+  jobAt(kind: string, after: JobPosition | undefined, count: number): JobRead;
+  countJobs(kind: string, range: JobRange, request: CensusRequest): Promise<JobCensus>;
 }
 
 /** A limit that no read reaches, and that fits into the integers of each store. */
@@ -141,4 +163,23 @@ export function isAdmitted(state: JobState | undefined): boolean {
 /** How many jobs want a slot. */
 export function backlogOf({ waiting, ready, aside }: JobCounts): number {
   return waiting + ready + aside;
+}
+
+export function hasUndelayedJobs(counts: JobCounts): boolean {
+  return backlogOf(counts) + counts.working + counts.idle > 0;
+}
+
+/** The groups that a census has. */
+export function selectGroups(
+  groups: Iterable<readonly [string, JobCounts]>,
+  { named, largest, oldest }: CensusRequest,
+): Map<string, JobCounts> {
+  const all = [...groups].sort(([a], [b]) => compareText(a, b));
+  const listed = all.filter(([, counts]) => hasUndelayedJobs(counts));
+  const waiting = listed.filter(([, { since }]) => since !== undefined);
+  return new Map([
+    ...all.filter(([name]) => named.includes(name)),
+    ...listed.toSorted(([, a], [, b]) => backlogOf(b) - backlogOf(a)).slice(0, largest),
+    ...waiting.sort(([, a], [, b]) => a.since! - b.since!).slice(0, oldest),
+  ]);
 }

@@ -6,19 +6,22 @@
 import { SortedSet } from "../../base/data/sorted_set.ts";
 import type { Batch } from "../batch.ts";
 import {
-  backlogOf,
   type CensusRequest,
+  hasUndelayedJobs,
   isAdmitted,
+  JOB_STATES,
   type JobCensus,
   type JobCounts,
   type JobHead,
+  type JobPosition,
+  type JobRange,
   type JobRow,
   type JobState,
   type LenderField,
   LENDERS,
+  selectGroups,
   type StoredJob,
 } from "../jobs.ts";
-import { compareText } from "../../keyed/key_range.ts";
 import { AFTER_ALL_KEYS, encodeNumber, encodePart, NUMBER_LENGTH } from "../row_keys.ts";
 import { keyOf, kindOf } from "../../keyed/entity_id.ts";
 
@@ -65,21 +68,23 @@ export class MemoryJobs {
     return heads;
   }
 
-  count(kind: string, group: string | undefined, { named, largest, oldest }: CensusRequest): JobCensus {
-    const states = ["delayed", "new", "waiting", "working", "idle", "ready", "aside"] as const;
-    const jobs = group === undefined
-      ? this.inStates(kind, states, Infinity)
-      : this.ofGroups(kind, states, [group], Infinity);
-    const all = [...Map.groupBy(jobs, (job) => job.group)].sort(([a], [b]) => compareText(a, b))
+  at(kind: string, after: JobPosition | undefined, count: number): StoredJob[] {
+    const found = JOB_STATES.flatMap((state) => this.#after(prefixOf(kind, state), after, count).slice(count - 1));
+    return found.sort((a, b) => positionOf(a) < positionOf(b) ? -1 : 1).slice(0, 1);
+  }
+
+  count(kind: string, { after, upTo, limit }: JobRange, request: CensusRequest): JobCensus {
+    const last = upTo === undefined ? AFTER_ALL_KEYS : positionOf(upTo);
+    const jobs = JOB_STATES.flatMap((state) => this.#after(prefixOf(kind, state), after, limit))
+      .filter((job) => positionOf(job) <= last);
+    const all = [...Map.groupBy(jobs, (job) => job.group)]
       .map(([name, own]) => [name, countsOf(own, "groupLender")] as const);
-    const listed = all.filter(([, counts]) => backlogOf(counts) + counts.working + counts.idle > 0);
-    const waiting = listed.filter(([, { since }]) => since !== undefined);
-    const groups = new Map([
-      ...all.filter(([name]) => named.includes(name)),
-      ...listed.toSorted(([, a], [, b]) => backlogOf(b) - backlogOf(a)).slice(0, largest),
-      ...waiting.sort(([, a], [, b]) => a.since! - b.since!).slice(0, oldest),
-    ]);
-    return { total: countsOf(jobs, "lender"), groupCount: listed.length, groups };
+    const groupCount = all.filter(([, counts]) => hasUndelayedJobs(counts)).length;
+    return { total: countsOf(jobs, "lender"), groupCount, groups: selectGroups(all, request) };
+  }
+
+  #after(prefix: string, after: JobPosition | undefined, limit: number): StoredJob[] {
+    return this.#first(prefix, limit, after && prefix + positionOf(after) + AFTER_ALL_KEYS);
   }
 
   #put(entityId: string, row: JobRow | null): void {
@@ -107,11 +112,16 @@ function prefixOf(kind: string, index: string, name?: string): string {
   return `${kind}/${index}/${name === undefined ? "" : encodePart(name)}`;
 }
 
+/** The end of a job's entry in the index by state. */
+function positionOf({ group, priority, place = 0, serial }: JobPosition): string {
+  return encodePart(group) + encodeNumber(priority) + encodeNumber(place) + encodePart(serial);
+}
+
 function entriesOf(kind: string, job: StoredJob): string[] {
   const { state, group } = job;
   const [priority, serial] = [encodeNumber(job.priority), encodePart(job.serial)];
   const order = priority + encodeNumber(job.place ?? 0) + serial;
-  const entries = [prefixOf(kind, state, group) + order];
+  const entries = [prefixOf(kind, state) + positionOf(job)];
   if (state !== "new" && state !== "waiting" && state !== "ready") return entries;
   entries.push(prefixOf(kind, `${state} heads`) + priority + encodePart(group) + serial);
   for (const field of state === "waiting" ? LENDERS : []) {
@@ -129,5 +139,5 @@ function countsOf(jobs: readonly StoredJob[], field: LenderField): JobCounts {
     if (lender !== undefined && isAdmitted(state)) lenders.add(lender);
     if (state !== "delayed" && state !== "working" && state !== "idle") oldest = Math.min(oldest, since);
   }
-  return { ...counts, borrowing: lenders.size, since: oldest === Infinity ? undefined : oldest };
+  return { ...counts, lenders, since: oldest === Infinity ? undefined : oldest };
 }

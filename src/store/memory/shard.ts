@@ -7,7 +7,16 @@ import { partitionPoint } from "../../base/data/partition_point.ts";
 import { PAGE_ROWS } from "../../keyed/limits.ts";
 import { PAGE_LENGTH } from "../limits.ts";
 import type { ActorWrites, Batch, PositionedEvent } from "../batch.ts";
-import type { CensusRequest, JobCensus, JobHead, JobRead, JobState, LenderField } from "../jobs.ts";
+import type {
+  CensusRequest,
+  JobCensus,
+  JobHead,
+  JobPosition,
+  JobRange,
+  JobRead,
+  JobState,
+  LenderField,
+} from "../jobs.ts";
 import { compareText, type KeyRange, keysIn } from "../../keyed/key_range.ts";
 import type { CollectionRow, Span, StoredCollection } from "../rows.ts";
 import {
@@ -281,8 +290,12 @@ export class MemoryShard implements ExclusiveStore {
     return Promise.resolve(this.#jobs.heads(kind, state, after, limit));
   }
 
-  countJobs(kind: string, group: string | undefined, request: CensusRequest): Promise<JobCensus> {
-    return Promise.resolve(this.#jobs.count(kind, group, request));
+  jobAt(kind: string, after: JobPosition | undefined, count: number): JobRead {
+    return Promise.resolve(this.#jobs.at(kind, after, count));
+  }
+
+  countJobs(kind: string, range: JobRange, request: CensusRequest): Promise<JobCensus> {
+    return Promise.resolve(this.#jobs.count(kind, range, request));
   }
 
   history(kind: string, afterId: number): Promise<HistoryPage> {

@@ -3,11 +3,18 @@
  * @module
  */
 
-import { censusFrom, censusSql, jobFrom, storedName } from "../job_sql.ts";
-import type { CensusRequest, JobCensus, JobState, StoredJob } from "../jobs.ts";
+import { censusFrom, censusSql, JOB_POSITION, jobFrom, positionValuesOf, storedName } from "../job_sql.ts";
+import {
+  type CensusRequest,
+  JOB_STATES,
+  type JobCensus,
+  type JobRange,
+  type JobState,
+  type StoredJob,
+} from "../jobs.ts";
 import { arrayOf } from "./arrays.ts";
 import type { PostgresEngine } from "./engine.ts";
-import { READ_JOBS } from "./schema/jobs.ts";
+import { READ_JOBS, SENT_JOB_FIELDS } from "./schema/jobs.ts";
 
 /** The arguments of the SQL function `read_jobs`. */
 export interface JobQuery {
@@ -19,14 +26,29 @@ export interface JobQuery {
   readonly limit?: number;
 }
 
-const [COUNT_KIND, COUNT_GROUP] = ["$5::text = ''", "group_name = $5::text"].map((condition) =>
-  censusSql({
-    jobs: `cinema.job where kind = $1 and ${condition}`,
-    named: "select unnest($2::text::text[])",
-    largest: "$3::text::int",
-    oldest: "$4::text::int",
-  })
-);
+function positionSql(first: number): string {
+  return `(${["text", "float8", "bigint", "bigint"].map((type, at) => `$${first + at}::text::${type}`).join(", ")})`;
+}
+
+const STATES = `unnest('{${JOB_STATES}}'::text[]) as s(wanted)`;
+
+/** The jobs in the state `s.wanted` after a position. */
+const JOBS_AFTER = `cinema.job where kind = $1 and state = s.wanted and (${JOB_POSITION}) > ${positionSql(2)}`;
+
+const JOB_AT = `select ${SENT_JOB_FIELDS} from ${STATES},
+  lateral (select * from ${JOBS_AFTER} order by ${JOB_POSITION} offset $6::text::int - 1 limit 1) as found
+  order by ${JOB_POSITION} limit 1`;
+
+/** An index scan would end only with the group of the upper bound, so it is limited, and its rows are filtered. */
+const COUNT_JOBS = censusSql({
+  jobs: `(select s.wanted as state, found.* from ${STATES}, lateral (select ${JOB_POSITION}, since, lender, group_lender
+      from ${JOBS_AFTER} and group_name <= $6::text order by ${JOB_POSITION} limit $10::text::int) as found) as page
+    where (${JOB_POSITION}) <= ${positionSql(6)}`,
+  named: "select unnest($11::text::text[])",
+  largest: "$12::text::int",
+  oldest: "$13::text::int",
+  distinct: (column) => `string_agg(distinct ${column}, ',')`,
+});
 
 const bits: DataView = new DataView(new ArrayBuffer(8));
 
@@ -43,11 +65,20 @@ export function sentJobFrom([state, group, priority, ...rest]: readonly unknown[
   return jobFrom([state, group, bits.getFloat64(0), ...rest]);
 }
 
+export async function findJobAt(
+  engine: PostgresEngine,
+  { kind, after }: Pick<JobRange, "after"> & { readonly kind: string },
+  count: number,
+): Promise<StoredJob[]> {
+  return (await engine.ask("count jobs", JOB_AT, kind, ...positionValuesOf(after, "first"), count)).map(sentJobFrom);
+}
+
 export async function countJobs(
   engine: PostgresEngine,
-  { kind, group }: { readonly kind: string; readonly group: string | undefined },
+  { kind, after, upTo, limit }: JobRange & { readonly kind: string },
   { named, largest, oldest }: CensusRequest,
 ): Promise<JobCensus> {
-  const values = [kind, arrayOf(named.map(storedName)), largest, oldest, storedName(group)];
-  return censusFrom(await engine.ask("count jobs", group === undefined ? COUNT_KIND! : COUNT_GROUP!, ...values));
+  const range = [...positionValuesOf(after, "first"), ...positionValuesOf(upTo, "last"), limit];
+  const values = [kind, ...range, arrayOf(named.map(storedName)), largest, oldest];
+  return censusFrom(await engine.ask("count jobs", COUNT_JOBS, ...values));
 }

@@ -6,7 +6,16 @@
 import { StoreError } from "../../keyed/errors.ts";
 import { PAGE_ROWS } from "../../keyed/limits.ts";
 import type { Batch, PositionedEvent } from "../batch.ts";
-import type { CensusRequest, JobCensus, JobHead, JobRead, JobState, LenderField } from "../jobs.ts";
+import type {
+  CensusRequest,
+  JobCensus,
+  JobHead,
+  JobPosition,
+  JobRange,
+  JobRead,
+  JobState,
+  LenderField,
+} from "../jobs.ts";
 import { type CollectionRow, rowsWithin, type Span, type StoredCollection } from "../rows.ts";
 import { type JournalKey, journalRange, type ListedRun, type RunCounts, type UnfinishedStatus } from "../runs.ts";
 import type { SharedShard, TakeConditions, TakeResult } from "../shared_store.ts";
@@ -17,7 +26,7 @@ import { keyOf, kindOf } from "../../keyed/entity_id.ts";
 import type { TellId } from "../../keyed/tell_id.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { PostgresCommitRecords } from "./commit_records.ts";
-import { countJobs, readJobs } from "./jobs.ts";
+import { countJobs, findJobAt, readJobs } from "./jobs.ts";
 import type { EventFields, ItemFields, ReadFields, ReadName, ReadRequests, TimerFields } from "./schema/reads.ts";
 import type { ResultRow } from "./requests.ts";
 import { IN_MEMORY_PREFIX } from "./schema/sql.ts";
@@ -219,8 +228,12 @@ export class PostgresShard implements SharedShard {
     return jobs.map(({ priority, group }) => ({ priority, group }));
   }
 
-  countJobs(kind: string, group: string | undefined, request: CensusRequest): Promise<JobCensus> {
-    return countJobs(this.#engine, { kind, group }, request);
+  jobAt(kind: string, after: JobPosition | undefined, count: number): JobRead {
+    return findJobAt(this.#engine, { kind, after }, count);
+  }
+
+  countJobs(kind: string, range: JobRange, request: CensusRequest): Promise<JobCensus> {
+    return countJobs(this.#engine, { kind, ...range }, request);
   }
 
   async history(kind: string, afterId: number): Promise<HistoryPage> {

@@ -8,8 +8,17 @@ import { PAGE_ROWS } from "../../keyed/limits.ts";
 import type { Batch, PositionedEvent } from "../batch.ts";
 import type { SnapshotStore } from "../compaction.ts";
 import { type IdempotencyTable, purgeRecordsOfEndedSteps } from "../ended_steps.ts";
-import { CENSUS_COLUMNS, censusFrom, JOB_COLUMNS, jobFrom, storedName } from "../job_sql.ts";
-import type { CensusRequest, JobCensus, JobHead, JobRead, JobState, LenderField } from "../jobs.ts";
+import { CENSUS_COLUMNS, censusFrom, JOB_COLUMNS, jobFrom, positionValuesOf, storedName } from "../job_sql.ts";
+import type {
+  CensusRequest,
+  JobCensus,
+  JobHead,
+  JobPosition,
+  JobRange,
+  JobRead,
+  JobState,
+  LenderField,
+} from "../jobs.ts";
 import { type CollectionRow, rowsWithin, type Span, type StoredCollection } from "../rows.ts";
 import {
   type FoundRun,
@@ -302,11 +311,15 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
     return rows.map(([priority, group]) => ({ priority: Number(priority), group: JSON.parse(group!) }));
   }
 
-  async countJobs(kind: string, group: string | undefined, request: CensusRequest): Promise<JobCensus> {
+  jobAt(kind: string, after: JobPosition | undefined, count: number): JobRead {
+    return this.#readJobs(["jobAt", 0, kind, ...positionValuesOf(after, "first"), count]);
+  }
+
+  async countJobs(kind: string, { after, upTo }: JobRange, request: CensusRequest): Promise<JobCensus> {
     const { named, largest, oldest } = request;
-    const parameters = [kind, namesOf(named), largest, oldest, storedName(group)];
-    const name = group === undefined ? "countKind" : "countGroup";
-    return censusFrom(await this.#read([name, 0, ...parameters], CENSUS_COLUMNS));
+    const range = [...positionValuesOf(after, "first"), ...positionValuesOf(upTo, "last")];
+    const rows = await this.#read(["countJobs", 0, kind, ...range, namesOf(named), largest, oldest], CENSUS_COLUMNS);
+    return censusFrom(rows);
   }
 
   async history(kind: string, afterId: number): Promise<HistoryPage> {

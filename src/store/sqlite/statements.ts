@@ -4,7 +4,8 @@
  */
 
 import { PAGE_ROWS } from "../../keyed/limits.ts";
-import { censusSql, JOB_COLUMNS, JOB_FIELDS } from "../job_sql.ts";
+import { censusSql, JOB_COLUMNS, JOB_FIELDS, JOB_POSITION } from "../job_sql.ts";
+import { JOB_STATES } from "../jobs.ts";
 import { PURGE_BATCH_BYTES_MAX } from "../limits.ts";
 import { STATUSES } from "../runs.ts";
 import { ADD_CHAIN_LINK, NEXT_CHAIN_LINK } from "./chain.ts";
@@ -74,10 +75,19 @@ function nextHead(priority: string, group: string): string {
     (${jobs} and priority > ${priority} order by priority, group_name limit 1))`;
 }
 
-function countJobs(condition: string): string {
-  const jobs = `job where kind = ?1 and ${condition}`;
-  return censusSql({ jobs, named: "select value from json_each(?2)", largest: "?3 + 0", oldest: "?4 + 0" });
+/** Compares a job with the position in the four parameters from `first`. Without `collate`, no seek uses `serial`. */
+function comparePosition(operator: string, first: number): string {
+  return `(${JOB_POSITION}) ${operator} (?${first}, ?${first + 1}, ?${first + 2}, ?${first + 3} collate binary)`;
 }
+
+const COUNT_JOBS = censusSql({
+  jobs: `job indexed by job_of_group where kind = ?1 and state in ('${JOB_STATES.join("', '")}')
+    and ${comparePosition(">", 2)} and ${comparePosition("<=", 6)}`,
+  named: "select value from json_each(?10)",
+  largest: "?11 + 0",
+  oldest: "?12 + 0",
+  distinct: (column) => `group_concat(distinct ${column})`,
+});
 
 /**
  * The statements by name. Requests to the worker refer to them by number. Limits are written as `? + 0`, because with a
@@ -190,8 +200,11 @@ const SQL = {
       union all select priority, group_name, n + 1 from heads cross join job
       on serial = ${nextHead("head_priority", "head_group")} where n < ?5 + 0)
     select head_priority, head_group from heads where n > 0` as string,
-  countKind: countJobs("?5 = ''") as string,
-  countGroup: countJobs("group_name = ?5") as string,
+  jobAt: `select ${JOB_FIELDS} from json_each('${JSON.stringify(JOB_STATES)}') as states cross join job on serial =
+    (select serial from job indexed by job_of_group where kind = ?1 and state = states.value
+      and ${comparePosition(">", 2)} order by ${JOB_POSITION} limit 1 offset ?6 - 1)
+    order by ${JOB_POSITION} limit 1` as string,
+  countJobs: COUNT_JOBS as string,
   findRuns: findRuns("run") as string,
   findTagged: findRuns("tag") as string,
   findUndone: `select started_at, stream, status, version, ended_at, error, tags from run

@@ -58,6 +58,10 @@ export class Dispatcher implements BoardSource {
   /** The pages that the current audit reads next, and whether it may do so now. */
   #auditPages: (readonly [Lane, JobHead])[] = [];
   #isAuditDue = false;
+  /** How many rounds of the audit must end before all that a lost report may have hidden has been read. */
+  #owedAuditRounds = 0;
+  /** When the holders were last audited. */
+  #auditedAt = -Infinity;
   #auditTimer: ClockTimer | undefined;
   #grantsInFlight = 0;
   #adoptedAt = -Infinity;
@@ -96,7 +100,9 @@ export class Dispatcher implements BoardSource {
     if (needsAudit) this.#term.retryNow();
     this.#jobInbox.push(() => {
       for (const change of changes) this.#apply(change);
-      if (needsAudit) this.#beginAudit();
+      if (!needsAudit) return;
+      this.#owedAuditRounds = this.#auditPages.some(([, after]) => after !== FIRST_HEAD) ? 2 : 1;
+      this.#beginAudit();
     });
     this.#wake();
   }
@@ -206,6 +212,7 @@ export class Dispatcher implements BoardSource {
         if (next !== undefined) pages.push([page[0], next]);
       }
       [this.#auditPages, this.#isAuditDue] = [pages, false];
+      if (pages.length === 0) this.#owedAuditRounds = Math.max(0, this.#owedAuditRounds - 1);
       this.#scheduleAudit();
     };
   }
@@ -327,19 +334,25 @@ export class Dispatcher implements BoardSource {
   }
 
   #beginAudit(): void {
+    this.#auditedAt = this.now();
     this.#needsHolders = true;
+    this.#busy.expect();
+    this.#continueAudit();
+  }
+
+  #continueAudit(): void {
     if (this.#auditPages.length === 0) this.#auditPages = this.#board.lanes.map((lane) => [lane, FIRST_HEAD]);
     this.#isAuditDue = true;
-    this.#busy.expect();
   }
 
   /** A store of one process needs no audit, because no report is lost without the dispatcher. */
   #scheduleAudit(): void {
     this.#auditTimer?.cancel();
-    const isUnderWay = this.#auditPages.length > 0;
-    if (this.#term.isOver || !(this.#shard.isShared || isUnderWay)) return;
-    this.#auditTimer = this.#shard.clock.schedule(isUnderWay ? QUEUE_AUDIT.pageMs : QUEUE_AUDIT.everyMs, () => {
-      this.#jobInbox.push(() => this.#beginAudit());
+    const isOwed = this.#owedAuditRounds > 0;
+    if (this.#term.isOver || !(this.#shard.isShared || isOwed)) return;
+    this.#auditTimer = this.#shard.clock.schedule(isOwed ? QUEUE_AUDIT.pageMs : QUEUE_AUDIT.everyMs, () => {
+      const readsOnlyPage = isOwed && this.now() < this.#auditedAt + QUEUE_AUDIT.everyMs;
+      this.#jobInbox.push(() => readsOnlyPage ? this.#continueAudit() : this.#beginAudit());
       this.#wake();
     });
   }

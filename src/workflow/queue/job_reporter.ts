@@ -4,20 +4,22 @@
  */
 
 import { queueInRootContext } from "../../base/platform/root_context.ts";
+import { scheduleInBackground } from "../../base/waiting/background_timer.ts";
 import { DELIVERY_TIMEOUT_MS } from "../../durable/limits.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
-import { JOB_REPORTS_MAX } from "./limits.ts";
+import { JOB_REPORTS_MAX, QUEUE_AUDIT } from "./limits.ts";
 import { type JobChange, type JobReport, QUEUE_KIND } from "./messages.ts";
 import type { Limits } from "./options.ts";
 
-/** Sends one report at a time, for all shards of this process. A report that fails is left to the next audit. */
+/** Sends one report at a time, for all shards of this process. An audit makes up for one that fails. */
 export class JobReporter {
   readonly #kind: string;
   readonly #limits: Limits | undefined;
   #changes: JobChange[] = [];
   #needsAudit = false;
   #isSending = false;
+  #willAskForAudit = false;
 
   constructor(kind: string, limits: Limits | undefined) {
     this.#kind = kind;
@@ -33,7 +35,8 @@ export class JobReporter {
     queueInRootContext(() => this.#send(shard));
   }
 
-  async #send({ routes, builtIns, isOpen }: Shard): Promise<void> {
+  async #send(shard: Shard): Promise<void> {
+    const { routes, builtIns, isOpen } = shard;
     const queue = entityIdOf(QUEUE_KIND, this.#kind);
     // Jobs can outlive the option `queue`.
     if (this.#limits === undefined && isOpen) builtIns.found(QUEUE_KIND);
@@ -44,9 +47,19 @@ export class JobReporter {
       try {
         await routes.operate(queue, report, { timeout: DELIVERY_TIMEOUT_MS });
       } catch {
-        // Only a shared store can lose a report, and there the dispatcher audits by itself.
+        this.#askForAuditLater(shard);
       }
     }
     this.#isSending = false;
+  }
+
+  /** The dispatcher also audits by itself, but slowly. If the shard closes meanwhile, its next owner asks. */
+  #askForAuditLater(shard: Shard): void {
+    if (this.#willAskForAudit || !shard.isOpen) return;
+    this.#willAskForAudit = true;
+    scheduleInBackground(shard.clock, QUEUE_AUDIT.everyMs, () => {
+      this.#willAskForAudit = false;
+      if (shard.isOpen) this.add(shard);
+    });
   }
 }

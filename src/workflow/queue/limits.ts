@@ -36,7 +36,8 @@ export const JUDGED_GROUPS_MAX = 100;
 
 /**
  * How often a dispatcher on a shared store compares its memory with the table, because a node may have died before it
- * reported a commit. A queue with very many groups is read at one page each `pageMs`.
+ * reported a commit. It reads one page of groups each time. Once a process says that a report may be lost, it reads a
+ * page each `pageMs`, until it has seen all groups.
  */
 export const QUEUE_AUDIT = { everyMs: 5_000, pageMs: 250 } as const;
 
@@ -45,6 +46,9 @@ export const JOB_REPORTS_MAX = 10_000;
 
 /** How often a dispatcher adopts the limits of a reporting node. Nodes differ throughout a rolling deployment. */
 export const LIMITS_ADOPTED_EVERY_MS = 1_000;
+
+/** How many jobs in each state one query counts. That takes the store some 30 ms. */
+export const CENSUS_PAGE = 10_000;
 
 /**
  * Counting visits every job. So the counts of a queue with more than `jobs` are reused for `factor` times as long as

@@ -4,8 +4,18 @@
  */
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
+import { ignore } from "../../base/waiting/ignore.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { ADMITTED_STATES, backlogOf, type CensusRequest, type JobCensus, type JobCounts } from "../../store/jobs.ts";
+import {
+  ADMITTED_STATES,
+  backlogOf,
+  type CensusRequest,
+  hasUndelayedJobs,
+  type JobCensus,
+  type JobCounts,
+  NO_JOBS,
+} from "../../store/jobs.ts";
+import { takeCensus } from "./census.ts";
 import { PAUSED_INDEFINITELY } from "./group_rules.ts";
 import { CENSUS_REUSE, MIGRATION, QUEUE_SEARCH_MAX, QUEUE_SHOWN_MAX } from "./limits.ts";
 import type { StoredStatus } from "./messages.ts";
@@ -15,8 +25,6 @@ import { askOwnQueue } from "./term.ts";
 
 type ShownCounts = Pick<QueueStatus, "running" | "idle" | "waiting" | "delayed">;
 
-const NO_JOBS: JobCounts = { delayed: 0, waiting: 0, working: 0, idle: 0, ready: 0, aside: 0, borrowing: 0, since: 0 };
-
 /** Reads the status of one queue whose actor is in `shard`. */
 export class StatusReader {
   readonly #shard: Shard;
@@ -24,6 +32,8 @@ export class StatusReader {
   readonly #working: () => number;
   /** The latest census, if it was slow. */
   #reused: { readonly census: JobCensus; readonly until: number } | undefined;
+  /** The census in progress. One at a time is enough, however many callers there are. */
+  #counting: Promise<JobCensus> | undefined;
 
   /** `working` tells how many jobs the dispatcher counts as working. */
   constructor(shard: Shard, kind: string, working: () => number) {
@@ -45,7 +55,7 @@ export class StatusReader {
     const { limits, hosted, overrides, isPaused, pausedUntil, ruleCounts, unmigrated = 0 } = stored.settings;
     const ruled = only === undefined ? stored.ruledGroups : [only];
     const { total, groupCount, groups } = await this.#count(ruled, only, (ruleCounts?.paused ?? 0) > 0);
-    const withJobs = [...groups.keys()].filter((name) => hasJobs(groups.get(name)!))
+    const withJobs = [...groups.keys()].filter((name) => hasUndelayedJobs(groups.get(name)!))
       .sort((a, b) => backlogOf(groups.get(b)!) - backlogOf(groups.get(a)!) || (a < b ? -1 : 1));
     const all = [...new Set([...ruled, ...withJobs])];
     const settings = ruleCounts && await askOwnQueue(shard, kind, { type: "readGroups", groups: all });
@@ -83,14 +93,22 @@ export class StatusReader {
   async #count(named: readonly string[], only: string | undefined, hasPauses: boolean): Promise<JobCensus> {
     const { store, clock } = this.#shard;
     const request: CensusRequest = { named, largest: QUEUE_SHOWN_MAX, oldest: hasPauses ? QUEUE_SEARCH_MAX : 1 };
-    const startedAt = clock.now();
-    if (this.#reused !== undefined && startedAt < this.#reused.until) {
-      const { census } = this.#reused;
-      const missing = only === undefined ? named.filter((name) => !census.groups.has(name)) : [only];
-      const counts = await Promise.all(missing.map((name) => store.countJobs(this.#kind, name, request)));
-      return { ...census, groups: new Map([census, ...counts].flatMap(({ groups }) => [...groups])) };
+    // A census in progress may lack the caller's latest jobs, so it will do only if it turns out to be reusable.
+    await this.#counting?.catch(ignore("Its own caller gets the error"));
+    const reused = this.#reused !== undefined && clock.now() < this.#reused.until ? this.#reused.census : undefined;
+    if (reused === undefined && this.#counting === undefined) {
+      return await (this.#counting = this.#countAll(request).finally(() => this.#counting = undefined));
     }
-    const census = await store.countJobs(this.#kind, undefined, request);
+    const census = reused ?? await this.#counting!;
+    const missing = only === undefined ? named.filter((name) => !census.groups.has(name)) : [only];
+    const counts = await Promise.all(missing.map((group) => takeCensus({ store, kind: this.#kind, group }, request)));
+    return { ...census, groups: new Map([census, ...counts].flatMap(({ groups }) => [...groups])) };
+  }
+
+  async #countAll(request: CensusRequest): Promise<JobCensus> {
+    const { store, clock } = this.#shard;
+    const startedAt = clock.now();
+    const census = await takeCensus({ store, kind: this.#kind }, request);
     const { total } = census;
     const isLarge = backlogOf(total) + total.delayed + total.idle + total.working > CENSUS_REUSE.jobs;
     const until = clock.now() + CENSUS_REUSE.factor * (clock.now() - startedAt);
@@ -107,13 +125,11 @@ export class StatusReader {
   }
 }
 
-function hasJobs(counts: JobCounts): boolean {
-  return backlogOf(counts) + counts.working + counts.idle > 0;
-}
-
 /** With `countsWork`, a limit on work applies, and only the working jobs count as running. */
 function shownCounts(counts: JobCounts, countsWork: boolean): ShownCounts {
-  const { working, idle, ready, borrowing, delayed } = counts;
-  const slots = countsWork ? { running: working, idle } : { running: Math.max(0, working + idle + ready - borrowing) };
+  const { working, idle, ready, lenders, delayed } = counts;
+  const slots = countsWork
+    ? { running: working, idle }
+    : { running: Math.max(0, working + idle + ready - lenders.size) };
   return { ...slots, waiting: backlogOf(counts), ...delayed > 0 && { delayed } };
 }

@@ -264,7 +264,8 @@ async function idleCost(undone: number): Promise<number> {
   const counts = calls.filter((method) => method === "countJobs").length;
   // Each refresh counts the jobs once, and the survey does so once a minute.
   assert(counts <= 60 + 2, `${counts} counts of jobs`);
-  return calls.length - counts;
+  // A census of one page takes two calls.
+  return calls.length - 2 * counts;
 }
 
 Deno.test("an idle overview costs the store little, however many workflows are undone", async () => {

@@ -1,8 +1,16 @@
 // What queues rely on, for every store: the rules of `JobStore`.
 
 import { assertEquals } from "@std/assert";
+import { takeCensus } from "../../../src/workflow/queue/census.ts";
 import { FIRST_HEAD } from "../../../src/workflow/queue/lane.ts";
-import { compareJobs, type JobRead, type JobRow } from "../../../src/store/jobs.ts";
+import {
+  compareJobs,
+  JOB_STATES,
+  type JobCounts,
+  type JobRead,
+  type JobRow,
+  NO_JOBS,
+} from "../../../src/store/jobs.ts";
 import type { ExclusiveStore } from "../../../src/store/store.ts";
 import type { Turn } from "../../../src/store/turn.ts";
 import { batch, state, turn, Writer } from "../durable/engines.ts";
@@ -65,9 +73,9 @@ rule("A store lists each priority and group once, and finds the first borrower o
 });
 
 rule("A census has the totals, and the groups that are named, largest or oldest", async (engine) => {
-  const none = { delayed: 0, waiting: 0, working: 0, idle: 0, ready: 0, aside: 0, borrowing: 0, since: undefined };
+  const [scope, none, lenders] = [{ store: engine, kind: "k" }, NO_JOBS, new Set(["4"])];
   const request = { named: ["named", "absent"], largest: 1, oldest: 1 };
-  assertEquals(await engine.countJobs("k", undefined, request), { total: none, groupCount: 0, groups: new Map() });
+  assertEquals(await takeCensus(scope, request), { total: none, groupCount: 0, groups: new Map() });
   await (await Writer.of(engine)).write(
     jobTurn("1", { group: "large", run: 9 }),
     jobTurn("2", { group: "large", run: 8, state: "new" }),
@@ -78,16 +86,39 @@ rule("A census has the totals, and the groups that are named, largest or oldest"
     jobTurn("7", { group: "later", state: "delayed" }),
   );
   const large = { ...none, waiting: 2, since: 8 };
-  assertEquals(await engine.countJobs("k", undefined, request), {
-    total: { delayed: 1, waiting: 2, working: 1, idle: 1, ready: 1, aside: 1, borrowing: 1, since: 3 },
+  assertEquals(await takeCensus(scope, request), {
+    total: { delayed: 1, waiting: 2, working: 1, idle: 1, ready: 1, aside: 1, lenders, since: 3 },
     groupCount: 4,
-    groups: new Map<string, typeof large | typeof none>([
+    groups: new Map<string, JobCounts>([
       ["large", large],
       ["old", { ...none, ready: 1, since: 3 }],
-      ["named", { ...none, idle: 1, working: 1, borrowing: 1 }],
+      ["named", { ...none, idle: 1, working: 1, lenders }],
     ]),
   });
-  assertEquals((await engine.countJobs("k", "large", request)).groups, new Map([["large", large]]));
+  assertEquals((await takeCensus({ ...scope, group: "large" }, request)).groups, new Map([["large", large]]));
+});
+
+rule("A census in small pages is the same as one in a single page", async (store) => {
+  const jobs = Array.from({ length: 90 }, (_, n) =>
+    jobTurn(`${n}`, {
+      state: JOB_STATES[n % 7]!,
+      group: n < 40 ? "crowded" : `é"${n % 13}`,
+      priority: [-Number.MAX_VALUE, 1 / 3, 1 / 3, 1e300][n % 4]!,
+      place: n % 7 === 5 ? n % 3 : undefined,
+      run: 1_000 - n,
+      ...n % 2 === 0 && { lender: `${n % 3},`, groupLender: `${n % 5}` },
+    }));
+  await (await Writer.of(store)).write(...jobs);
+  for (const group of [undefined, "crowded", 'é"3']) {
+    const request = { named: [group ?? 'é"7'], largest: 1, oldest: 3 };
+    const whole = await takeCensus({ store, kind: "k", group }, request);
+    assertEquals(whole.groupCount, group === undefined ? 14 : 1);
+    for (const pageSize of [1, 4]) {
+      const { total, groupCount, groups } = await takeCensus({ store, kind: "k", group, pageSize }, request);
+      assertEquals([total, groupCount], [whole.total, whole.groupCount]);
+      for (const [name, counts] of whole.groups) assertEquals(groups.get(name), counts);
+    }
+  }
 });
 
 rule("A store refuses a grant from any term but the latest", async (engine) => {
