@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { ManualPart } from "./manual.ts";
 import { SECTION_SYNONYMS, WORD_SYNONYMS } from "./synonyms.ts";
 
 /** A heading and its text. The id is its URL's path and anchor, and `titles` are the headings above it. */
@@ -24,13 +25,28 @@ export function synonymsOf({ id, title }: Pick<Section, "id" | "title">): string
   return [SECTION_SYNONYMS[page]?.[anchor] ?? [], headings].flat().join(", ");
 }
 
-/** Runs only in the build, so the synonyms are part of the index, and not of the page. */
-function extractField(section: Section, field: string): Section[keyof Section] {
-  return field === "synonyms" ? synonymsOf(section) : section[field as keyof Section];
+/** The terms that a section's synonyms add. A term of its heading is left out, or that heading would count twice. */
+function synonymTerms(section: Section): string[] {
+  const inHeading = new Set(tokenize(section.title));
+  return tokenize(synonymsOf(section)).filter((term) => !inHeading.has(term));
+}
+
+/** The question that the manual's index asks about a page. It belongs to that page's first section. */
+function questionOf({ id, titles }: Section, parts: readonly ManualPart[]): string | undefined {
+  if (titles.length > 0) return undefined;
+  const path = id.replace(/\/#.*/, "/index.md").replace(/\.html#.*/, ".md");
+  return parts.flatMap(({ entries }) => entries).find(({ link }) => path.endsWith(link))?.description;
 }
 
 /** The terms of a section's field, or of a query, which has no field. */
 export function tokenize(text: string, field?: string): string[] {
+  if (field === "synonyms") return text.split(" "); // `extractField` has made these terms already
+
+  const smallWords = new Set(
+    ("a an the this that there it its i my we you your of to in on by for from with into between about as and or if " +
+      "is are be do does can should how what why when where which").split(" "),
+  );
+
   // Lets "retry" find "Retries", "skipping" find "skips", and "deduplication" find "deduplicates".
   const stem = (word: string): string =>
     word.toLowerCase()
@@ -41,44 +57,77 @@ export function tokenize(text: string, field?: string): string[] {
   // Lets "idle timeout" find `idleTimeout`.
   const wordsOf = (phrase: string): string[] =>
     phrase.split(/[\s\p{P}]+|(?<=[a-z])(?=[A-Z])/u)
-      .filter((word) => !/^(an?|the|of|to|in|on|is|do|i|my|how|what|)$/i.test(word))
+      .filter((word) => word !== "" && !smallWords.has(word.toLowerCase()))
       .map(stem);
 
   // Lets "pubsub" find "pub/sub", and "idletimeout" find `idleTimeout`.
   const compounds = text.match(/(?<![\w/-])[a-z]+[/-][a-z]+(?![\w/-])|\b[A-Za-z]*[a-z][A-Z]\w*/g) ?? [];
 
   // Two neighbouring words also count as one term, in either order. Pairs from the text would double the index.
-  const phrases = field === "text" || field === "titles" ? [] : text.split(",").map(wordsOf);
+  const phrases = field === "text" || field === "titles" ? [] : text.split(/[,?]/).map(wordsOf);
   const pairs = phrases.flatMap((words) => words.slice(1).map((word, at) => `+${[words[at], word].sort().join("+")}`));
 
   return [...wordsOf(text), ...compounds.map((compound) => stem(compound.replace(/[/-]/, ""))), ...pairs];
 }
 
-/** Ranks the sections that teach a topic above those that only mention it. */
+/** Ranks the first pages that a reader needs above other teaching pages, and those above pages for special cases. */
 export function boostDocument(id: string, _term: string, stored?: Partial<Section>): number {
-  if (/#see-also$|\/guide\/#(?!terms$)/.test(id)) return 0.4;
-  const isDetail = /known_limits|runtimes_and|coming_from|\/comparison\/|\/benchmarks\.html/.test(id);
-  if (isDetail || /Rare cases|,Codes\b/.test(`${stored?.titles},${stored?.title}`)) return 0.6;
-  return id.includes("/reference/") ? 0.8 : 1;
+  if (/#see-also$|\/guide\/#(?!terms$)/.test(id)) return 0.3;
+  const isFigure = /\/comparison\/|\/benchmarks\.html/.test(id) && stored?.titles?.length !== 0;
+  const isRare = /known_limits|runtimes_and|coming_from/.test(id) ||
+    /Rare cases|,Codes\b/.test(`${stored?.titles},${stored?.title}`);
+  if (isFigure || isRare) return 0.45;
+  if (id.includes("/reference/")) return 0.6;
+  if (/\/(recipes|sql)\/|\/troubleshooting\.html/.test(id)) return 0.7;
+  return /\/(overview|install|tutorial|actors\/(actors|typed_messages|supervision|streams))\.html/.test(id) ? 1.5 : 1;
+}
+
+/** A pair adds to the scores of its two words. Everyday verbs, as `tokenize` stems them, say little about a topic. */
+function boostTerm(term: string): number {
+  if (term.startsWith("+")) return 0.5;
+  return /^(get|happen|mak|need|run|use|want|work)$/.test(term) ? 0.3 : 1;
+}
+
+/** A short word must be whole, unless the reader may still be typing it. Otherwise "work" finds every "workflow". */
+function prefix(term: string, at: number, terms: readonly string[]): boolean {
+  return term.length > 4 || at === terms.findLastIndex((other) => !other.startsWith("+"));
 }
 
 /** The part of MiniSearch's settings that the site changes. */
 export interface SearchSettings {
-  readonly options: { fields: string[]; extractField: typeof extractField; tokenize: typeof tokenize };
+  readonly options: {
+    fields: string[];
+    extractField: (section: Section, field: string) => Section[keyof Section] | undefined;
+    tokenize: typeof tokenize;
+  };
   readonly searchOptions: {
     boost: Record<string, number>;
+    bm25: { k: number; b: number; d: number };
     boostDocument: typeof boostDocument;
+    boostTerm: typeof boostTerm;
+    prefix: typeof prefix;
     fuzzy: (term: string) => number;
   };
 }
 
-/** The option `miniSearch` of VitePress. */
-export const MINI_SEARCH: SearchSettings = {
-  options: { fields: ["title", "titles", "text", "synonyms"], extractField, tokenize },
-  searchOptions: {
-    boost: { title: 4, synonyms: 5, text: 2, titles: 1 },
-    boostDocument,
-    // Only a long word may have a typo. Otherwise "batch" finds "watch", and "query" finds "queue".
-    fuzzy: (term: string): number => term.length > 5 && !term.startsWith("+") ? 0.2 : 0,
-  },
-};
+/** The option `miniSearch` of VitePress, for a manual whose index has these parts. */
+export function miniSearchOf(parts: readonly ManualPart[]): SearchSettings {
+  // This runs only in the build, so the synonyms and the questions are part of the index, and not of the page.
+  function extractField(section: Section, field: string): Section[keyof Section] | undefined {
+    if (field === "synonyms") return synonymTerms(section).join(" ");
+    return field === "question" ? questionOf(section, parts) : section[field as keyof Section];
+  }
+  return {
+    options: { fields: ["title", "titles", "text", "synonyms", "question"], extractField, tokenize },
+    searchOptions: {
+      boost: { title: 3, synonyms: 3, text: 2, titles: 1, question: 1 },
+      // Compared with the defaults, a section gains more by repeating a word, and less by mentioning it once.
+      bm25: { k: 2, b: 0.7, d: 0.25 },
+      boostDocument,
+      boostTerm,
+      prefix,
+      // Only a long word may have a typo. Otherwise "batch" finds "watch", and "query" finds "queue".
+      fuzzy: (term: string): number => term.length > 5 && !term.startsWith("+") ? 0.2 : 0,
+    },
+  };
+}

@@ -3,12 +3,16 @@
 import { assert, assertEquals } from "@std/assert";
 import { readText } from "../../.tools/lint/source_tree.ts";
 import { anchorOf } from "../../.tools/site/manual.ts";
-import { boostDocument, MINI_SEARCH, synonymsOf, tokenize } from "../../.tools/site/search.ts";
+import { boostDocument, miniSearchOf, synonymsOf, tokenize } from "../../.tools/site/search.ts";
 import { SECTION_SYNONYMS } from "../../.tools/site/synonyms.ts";
 import { needs } from "../support/permissions.ts";
 import { test } from "../support/pure.ts";
 
 needs("read");
+
+const MINI_SEARCH = miniSearchOf([
+  { title: "Workflows", entries: [{ title: "Queues", link: "/guide/workflows/queues.md", description: "How many?" }] },
+]);
 
 Deno.test("each section in the table of synonyms is a heading of the manual", async () => {
   const missing: string[] = [];
@@ -29,9 +33,27 @@ test("a section is indexed with its synonyms under any base path, and keeps its 
       titles: ["Queues"],
       text: "",
     };
-    assertEquals(extractField(section, "synonyms"), SECTION_SYNONYMS["workflows/queues"]!["a-mutex"]);
+    const terms = tokenize(extractField(section, "synonyms") as string, "synonyms");
+    assertEquals(terms, tokenize(SECTION_SYNONYMS["workflows/queues"]!["a-mutex"]!));
     assertEquals(extractField(section, "titles"), ["Queues"]);
   }
+});
+
+test("the synonyms of a section do not repeat the terms of its heading", () => {
+  const section = { id: "/overview.html#a", title: "Cancel a timer", titles: [], text: "" };
+  assertEquals(MINI_SEARCH.options.extractField(section, "synonyms"), "abort +abort+timer");
+});
+
+test("only the first section of a page is indexed with the question that the index asks about it", () => {
+  const question = (page: string, ...titles: string[]) =>
+    MINI_SEARCH.options.extractField({ id: `/cinema/guide/${page}.html#a`, title: "A", titles, text: "" }, "question");
+  assertEquals(question("workflows/queues"), "How many?");
+  assertEquals(question("workflows/queues", "Queues"), undefined);
+  assertEquals(question("workflows/versions"), undefined);
+});
+
+test("small words are not terms", () => {
+  assertEquals(tokenize("How can I set it for a call?"), tokenize("set call"));
 });
 
 test("a heading is also read with the synonyms of its whole words", () => {
@@ -58,28 +80,32 @@ test("a text has every term of a query that differs in its endings or its spelli
   }
 });
 
-test("neighbouring words form a term in a list of synonyms, but not across a comma or in the text", () => {
+test("neighbouring words form a term in a heading, but not across a comma or in the text", () => {
   const pairs = (field: string): string[] => tokenize("job id, task", field).filter((term) => term.startsWith("+"));
-  assertEquals(pairs("synonyms"), ["+id+job"]);
+  assertEquals(pairs("title"), ["+id+job"]);
   assertEquals(pairs("text"), []);
 });
 
-test("teaching ranks above the reference, its rare cases and lists of links, in that order", () => {
+test("the first pages rank above other teaching, troubleshooting, the reference, rare cases and links", () => {
   const boost = (path: string, ...titles: string[]): number => boostDocument(`/guide/${path}`, "", { titles });
   const boosts = [
     boost("actors/actors.html#timers"),
+    boost("workflows/queues.html#a-mutex"),
+    boost("production/troubleshooting.html#memory-grows"),
     boost("reference/actors.html#timers"),
     boost("reference/actors.html#method-decorators", "Rare cases"),
     boost("actors/actors.html#see-also"),
   ];
   assert(boosts.slice(1).every((value, at) => value < boosts[at]!), boosts.join());
-  assertEquals(boost("reference/log.html#state-lost", "Reference: the log and events", "Codes"), boosts[2]);
+  assertEquals(boost("reference/log.html#state-lost", "Reference: the log and events", "Codes"), boosts[4]);
 });
 
 test("the functions that run in the browser work as copies of their text", () => {
   const copyOf = <F>(original: F): F => new Function(`return ${original}`)();
-  const { fuzzy } = MINI_SEARCH.searchOptions;
+  const { boostTerm, fuzzy, prefix } = MINI_SEARCH.searchOptions;
   assertEquals(copyOf(tokenize)("maxRetries of jobs"), tokenize("maxRetries of jobs"));
   assertEquals(copyOf(boostDocument)("/guide/rules.html#actors", ""), 1);
   assertEquals(["batch", "supervisor", "+id+job"].map(copyOf(fuzzy)), [0, 0.2, 0]);
+  assertEquals(tokenize("making queues").map(copyOf(boostTerm)), [0.3, 1, 0.5]);
+  assertEquals(tokenize("work postgres que").slice(0, 3).map(copyOf(prefix)), [false, true, true]);
 });

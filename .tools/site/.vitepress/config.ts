@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { defineConfig } from "vitepress";
 import type { SiteSettings } from "../build.ts";
 import { anchorOf } from "../manual.ts";
-import { MINI_SEARCH } from "../search.ts";
+import { miniSearchOf } from "../search.ts";
 import { linkToApi, renderLikeGitHub } from "./markdown.ts";
 
 const settings: SiteSettings = JSON.parse(readFileSync(new URL("../dist/settings.json", import.meta.url), "utf8"));
@@ -60,7 +60,7 @@ export default defineConfig({
     docFooter: { prev: false, next: false },
     search: {
       provider: "local",
-      options: { detailedView: true, miniSearch: MINI_SEARCH },
+      options: { detailedView: true, miniSearch: miniSearchOf(settings.parts) },
     },
   },
 });
