@@ -11,7 +11,16 @@ import type { SourceFile } from "../lint/shape.ts";
 import { readSources, readText, ROOT } from "../lint/source_tree.ts";
 import { buildApi, type Manifest, runDeno } from "./api.ts";
 import type { Roots } from "./arguments.ts";
-import { INDEX, introductionOf, llmsText, type ManualPart, partsOf, resolveLinks, sitePath } from "./manual.ts";
+import {
+  INDEX,
+  introductionOf,
+  llmsText,
+  type ManualPart,
+  partsOf,
+  resolveLinks,
+  sitePath,
+  withCloneUrl,
+} from "./manual.ts";
 
 /** What the build passes to `.vitepress/config.ts`, through `dist/settings.json`. */
 export interface SiteSettings extends Roots {
@@ -53,7 +62,7 @@ async function writePages(roots: Roots): Promise<void> {
   for (const { path } of await readSources(".md")) {
     const target = sitePath(path);
     if (target === undefined) continue;
-    const page = await readPage(path);
+    const page = { path, text: withCloneUrl((await readPage(path)).text, roots) };
     await write(join(PAGES, target), resolveLinks(page, fromBase));
     await write(join(DIST, "text", target), resolveLinks(page, roots));
   }

@@ -11,7 +11,9 @@ import {
   partsOf,
   resolveLinks,
   unlistedPages,
+  withCloneUrl,
 } from "../../.tools/site/manual.ts";
+import { consoleOf } from "../../.tools/site/runner/console.ts";
 import { formatLine } from "../../.tools/site/runner/format.ts";
 import { test } from "../support/pure.ts";
 
@@ -75,6 +77,12 @@ test("resolveLinks() leaves absolute links, anchors and code blocks as they are"
   assertEquals(resolveLinks({ path: "README.md", text }, ROOTS), text);
 });
 
+test("withCloneUrl() fills in the repository's URL, except in a preview", () => {
+  const text = "URL=https://…/cinema.git";
+  assertEquals(withCloneUrl(text, ROOTS), "URL=https://git.example/cinema.git");
+  assertEquals(withCloneUrl(text, { ...ROOTS, files: "http://127.0.0.1:8000/repository/" }), text);
+});
+
 test("llms.txt has the index's parts, with items that wrap, and without a section that has no list", () => {
   assertEquals(
     llmsText("An actor library.", partsOf(INDEX)),
@@ -90,13 +98,14 @@ test("llms.txt has the index's parts, with items that wrap, and without a sectio
   );
 });
 
-test("unlistedPages() finds the manual's pages that have no item in the index, even if it links to them", () => {
+test("unlistedPages() finds the site's pages that have no item in the index, even if it links to them", () => {
   const pages = ["README.md", "install.md", "actors/actors.md", "actors/stop.md"].map((page) =>
     `examples/guide/${page}`
   );
-  assertEquals(unlistedPages(INDEX, [...pages, "README.md", "bench/README.md"]), [
+  assertEquals(unlistedPages(INDEX, [...pages, "README.md", "tests/README.md"]), [
     "examples/guide/install.md",
     "examples/guide/actors/stop.md",
+    "README.md",
   ]);
 });
 
@@ -159,6 +168,39 @@ test("formatLine() prints short values as Deno does", () => {
   ];
   for (const value of values) assertEquals(formatLine([value]), Deno.inspect(value));
   assertEquals(formatLine(["%s has", "Ada", 2, new RangeError("wrong")]), "Ada has 2 RangeError: wrong");
+});
+
+test("formatLine() fills in each format specifier as Deno does", () => {
+  const format = "%s %d %i %f %o %O %cred 100%% %s";
+  assertEquals(
+    formatLine([format, 1, 1.5, "2.7", "3.5", "a", { b: 1 }, "color: red"]),
+    '1 1 2 3.5 "a" { b: 1 } red 100% %s',
+  );
+  assertEquals(formatLine(["100%%"]), "100%%");
+});
+
+test("the console of a program shows tables, groups, counts and failed assertions", () => {
+  const lines: string[] = [];
+  const page = consoleOf((kind, text) => lines.push(...text.split("\n").map((line) => `${kind} ${line}`)));
+  page.table([{ item: "tea", count: 2 }, 5], ["item"]);
+  page.group("Cart");
+  page.dir({ item: "tea" });
+  page.groupEnd();
+  page.count();
+  page.assert(true, "holds");
+  page.assert(false, "%d left", 0);
+  assertEquals(lines, [
+    "output ┌───────┬───────┬────────┐",
+    "output │ (idx) │ item  │ Values │",
+    "output ├───────┼───────┼────────┤",
+    'output │ 0     │ "tea" │        │',
+    "output │ 1     │       │ 5      │",
+    "output └───────┴───────┴────────┘",
+    "output Cart",
+    'output   { item: "tea" }',
+    "output default: 1",
+    "error Assertion failed: 0 left",
+  ]);
 });
 
 test("formatLine() ends on a value that contains itself", () => {

@@ -6,17 +6,62 @@
 
 const DEPTH_MAX = 4;
 
+const integer = (value: unknown): string => String(typeof value === "bigint" ? value : parseInt(String(value)));
+
+/** What each format specifier makes of its argument. The page has no use for the styles of `%c`. */
+const SPECIFIERS: Readonly<Record<string, (value: unknown) => string>> = {
+  s: String,
+  d: integer,
+  i: integer,
+  f: (value) => `${parseFloat(String(value))}`,
+  o: inspect,
+  O: inspect,
+  c: () => "",
+};
+
 /** The text of one call of `console.log`. Unlike in Deno, a long value stays on one line. */
 export function formatLine(values: readonly unknown[]): string {
   const rest = [...values];
   const show = (value: unknown): string => typeof value === "string" ? value : inspect(value);
   if (typeof rest[0] !== "string") return rest.map(show).join(" ");
-  const first = String(rest.shift()).replace(/%[sdoO]/g, (mark) => rest.length > 0 ? show(rest.shift()) : mark);
+  const first = String(rest.shift()).replace(/%[sdifoOc%]/g, (mark) => {
+    if (mark === "%%") return values.length > 1 ? "%" : mark;
+    return rest.length > 0 ? SPECIFIERS[mark[1]!]!(rest.shift()) : mark;
+  });
   return [first, ...rest.map(show)].join(" ");
 }
 
+/** The text of `console.table`: a row for each item of `data`, and a column for each field, or for those in `only`. */
+export function formatTable(data: object, only?: readonly string[]): string {
+  const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
+  const isIterated = data instanceof Map || data instanceof Set;
+  const entries: [string, unknown][] = Object.entries(isIterated ? [...data.values()] : data);
+  const values = entries.map(([, value]) => value);
+  const fields = only ?? [...new Set(values.filter(isObject).flatMap(Object.keys))];
+
+  const columns = [[isIterated ? "(iter idx)" : "(idx)", ...entries.map(([index]) => index)]];
+  if (data instanceof Map) columns.push(["Key", ...[...data.keys()].map((key) => inspect(key))]);
+  for (const field of fields) {
+    columns.push([field, ...values.map((value) => isObject(value) && field in value ? inspect(value[field]) : "")]);
+  }
+  if (!values.every(isObject)) {
+    columns.push([
+      "Values",
+      ...values.map((value) => isObject(value) ? "" : inspect(value)),
+    ]);
+  }
+
+  const widths = columns.map((cells) => cells.reduce((width, cell) => Math.max(width, cell.length), 0));
+  const rule = ([left, middle, right]: string): string =>
+    left + widths.map((width) => "─".repeat(width + 2)).join(middle) + right;
+  const [head, ...rows] = columns[0]!.map((_, row) =>
+    `│ ${columns.map((cells, column) => cells[row]!.padEnd(widths[column]!)).join(" │ ")} │`
+  );
+  return [rule("┌┬┐"), head, rule("├┼┤"), ...rows, rule("└┴┘")].join("\n");
+}
+
 /** The text of a value, with strings in quotes. */
-function inspect(value: unknown, depth = 0): string {
+export function inspect(value: unknown, depth = 0): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value === "bigint") return `${value}n`;
   if (typeof value === "function") return `[Function: ${value.name}]`;

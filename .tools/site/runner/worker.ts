@@ -4,44 +4,13 @@
  * @module
  */
 
+import { fail, post, print, PROGRAM_FILE, setProgram } from "./report.ts";
 import { timersFinished } from "./timers.ts";
 import { transform } from "sucrase";
 import * as cinema from "../../../mod.ts";
-import { formatLine } from "./format.ts";
-
-/** What the Worker tells the page: a line of output, or how the program has ended. */
-export interface RunnerMessage {
-  readonly kind: "output" | "error" | "end";
-  readonly text: string;
-}
-
-const LINES_MAX = 500;
-const CHARS_MAX = 50_000;
+import { consoleOf } from "./console.ts";
 
 const AsyncFunction = (async () => {}).constructor;
-
-let lines = 0;
-let chars = 0;
-let hasEnded = false;
-
-function post(message: RunnerMessage): void {
-  if (!hasEnded) postMessage(message);
-  hasEnded ||= message.kind === "end";
-}
-
-/** The limits apply here, because a flood of messages would freeze the page before it could stop the Worker. */
-function print(kind: "output" | "error", ...values: unknown[]): void {
-  const text = formatLine(values);
-  post({ kind, text: text.slice(0, CHARS_MAX - chars) });
-  lines += text.split("\n").length;
-  chars += text.length;
-  if (lines >= LINES_MAX || chars >= CHARS_MAX) post({ kind: "end", text: "Stopped: too much output." });
-}
-
-function fail(error: unknown, text = "Failed."): void {
-  print("error", "Uncaught", error);
-  post({ kind: "end", text });
-}
 
 /** Says what the program may need that this browser lacks, if anything. */
 function missingFeature(source: string): string | undefined {
@@ -68,19 +37,17 @@ function require(name: string): object {
   return { __esModule: true, ...cinema };
 }
 
-for (const name of ["log", "info", "debug"] as const) console[name] = print.bind(undefined, "output");
-for (const name of ["warn", "error"] as const) console[name] = print.bind(undefined, "error");
-
-// The library has listeners too, which pass the errors of actors to their supervisors. So wait for those listeners.
-addEventListener("unhandledrejection", (event) => setTimeout(() => event.defaultPrevented || fail(event.reason)));
+Object.assign(console, consoleOf(print));
 
 addEventListener("message", async ({ data: source }: MessageEvent<string>) => {
+  setProgram(source, missingFeature(source));
   try {
+    // Sucrase keeps each statement on its line, and so does this wrapper, unlike that of the `Function` constructor.
     const { code } = transform(source, { transforms: ["typescript", "imports"], disableESTransforms: true });
-    await AsyncFunction("require", "exports", code)(require, {});
+    await globalThis.eval(`async (require, exports) => {${code}\n}\n//# sourceURL=${PROGRAM_FILE}`)(require, {});
     await timersFinished();
     post({ kind: "end", text: "Finished." });
   } catch (error) {
-    fail(error, missingFeature(source));
+    fail(error);
   }
 }, { once: true });

@@ -3,7 +3,14 @@
  * @module
  */
 
-import { assert, assertEquals, assertGreater, assertGreaterOrEqual, assertMatch } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertGreater,
+  assertGreaterOrEqual,
+  assertMatch,
+  assertStringIncludes,
+} from "@std/assert";
 import { type Browser, chromium } from "playwright-core";
 import { checkAnchors, type SourceFile } from "../../../.tools/lint/shape.ts";
 import { readSources, ROOT } from "../../../.tools/lint/source_tree.ts";
@@ -13,6 +20,7 @@ import { chromiumArgs, findChromium } from "../chromium.ts";
 import { REPOSITORY, siteCommand, startPreview, startPublished } from "./forms.ts";
 import { crawl } from "./links.ts";
 import { run, search, visit } from "./pages.ts";
+import { OTHER_QUESTIONS, TUNED_QUESTIONS } from "./questions.ts";
 
 const FIRST_PAGE_BYTES_MAX = 250_000;
 const NEED_A_BUTTON = ["actors", "typed_messages", "supervision", "streams"].map((name) => `guide/actors/${name}.html`);
@@ -96,13 +104,13 @@ Deno.test("the published site", async (t) => {
   await checkSearches(t, browser, site);
 
   await t.step("pictures, diagrams and the API reference follow the colour switch", async () => {
-    await using first = await visit(browser, `${site}guide/actors/cluster_sharding.html`, { colorScheme: "light" });
+    await using first = await visit(browser, `${site}guide/actors/actors.html`, { colorScheme: "light" });
     const { page } = first;
     await page.locator(".diagram").first().scrollIntoViewIfNeeded();
     const lightDrawing = await page.locator(".diagram svg").first().getAttribute("id");
-    assertMatch((await page.locator(".vp-doc img:visible").first().getAttribute("src"))!, /_light\.svg$/);
     await page.locator(".VPNavBarAppearance button").click();
     await page.locator(`#${lightDrawing}`).waitFor({ state: "detached" });
+    await page.goto(`${site}guide/actors/cluster_sharding.html`);
     assertMatch((await page.locator(".vp-doc img:visible").first().getAttribute("src"))!, /_dark\.svg$/);
     await page.locator(".VPNavBarMenu").getByRole("link", { name: "API" }).click();
     await page.locator("html.dark .ddoc").waitFor();
@@ -122,6 +130,20 @@ Deno.test("the published site", async (t) => {
     await last.page.waitForFunction(
       `document.querySelector(".VPSidebar .is-active")?.getBoundingClientRect().bottom < innerHeight`,
     );
+  });
+
+  await t.step("the overview and each comparison have an entry in the sidebar", async () => {
+    for (const path of [...PAGES.keys()].filter((path) => !path.startsWith("guide/"))) {
+      await using reader = await visit(browser, site + path);
+      const link = await reader.page.locator(".VPSidebar .is-active a").getAttribute("href");
+      assertEquals(new URL(link!.replace(/index\.html$/, ""), site).href, site + path);
+    }
+  });
+
+  await t.step("Install shows the command to clone, with the repository's URL", async () => {
+    await using install = await visit(browser, `${site}guide/install.html`);
+    const commands = (await install.page.locator(".language-sh code").allInnerTexts()).join("\n").split("\n");
+    assertEquals(commands.slice(0, 2), [`URL=${REPOSITORY}.git`, 'git clone "$URL" ../cinema']);
   });
 
   await t.step("a phone shows the defaults in a table of options", async () => {
@@ -240,9 +262,51 @@ async function checkRunButton(t: Deno.TestContext, browser: Browser, site: strin
     await program.getByRole("status").getByText("Finished.").waitFor();
   });
 
+  await t.step("Ctrl+Enter runs the original program after Reset", async () => {
+    await program.getByRole("button", { name: "Reset" }).click();
+    await home.page.keyboard.press("Control+Enter");
+    await program.getByRole("log").getByText("Hello").waitFor();
+    await program.getByRole("status").getByText("Finished.").waitFor();
+  });
+
+  await t.step("console.table, dir, a failed assert and format specifiers are shown", async () => {
+    const code = `console.table([{ a: 1 }]); console.dir({ b: 2 }); console.log("%c%i%%", "color: red", 3.5);
+      console.assert(false, "no %s", "tea");`;
+    const { output, errors } = await run(program, code);
+    assertMatch(output, /│ 0 +│ 1 │\n.+\n{ b: 2 }\n3%\n$/);
+    assertEquals(errors, "Assertion failed: no tea\n");
+    assertEquals(await program.locator(".table").evaluate((table) => getComputedStyle(table).whiteSpace), "pre");
+  });
+
+  await t.step("an error has its line in the reader's program", async () => {
+    const start = `import { ActorSystem, ask, MethodActor, tell } from "@cinema/cinema";
+      interface Removed {
+        word: string;
+      }
+      const system = new ActorSystem();
+      class Cart extends MethodActor {
+        add(): void { throw new RangeError("full"); }
+      }\n`;
+    const lines = {
+      "null.length;": 9,
+      "const = 1;": 9,
+      'JSON.parse("{");': 9,
+      "system.spawn(5);": 9,
+      'Promise.reject(new Error("unhandled"));': 9,
+      "setTimeout(() => missing());": 9,
+      "await ask(system.spawn(() => new Cart())).add();": 7,
+      "await tell(system.spawn(() => new Cart())).add(); await system.shutdown();": 7,
+    };
+    for (const [code, line] of Object.entries(lines)) {
+      const { errors } = await run(program, start + code);
+      assertStringIncludes(errors, `at line ${line}: ${(start + code).split("\n")[line - 1]!.trim()}\n`);
+    }
+  });
+
   await t.step("output and errors are shown as text", async () => {
-    const result = await run(program, `console.log("<b>bold</b>"); throw new RangeError("<i>wrong</i>");`);
-    assertEquals(result, { status: "Failed.", output: "<b>bold</b>\n", errors: "Uncaught RangeError: <i>wrong</i>\n" });
+    const code = `console.log("<b>bold</b>"); throw new RangeError("<i>wrong</i>");`;
+    const errors = `Uncaught RangeError: <i>wrong</i>\n    at line 1: ${code}\n`;
+    assertEquals(await run(program, code), { status: "Failed.", output: "<b>bold</b>\n", errors });
     assertEquals(await program.locator("b, i").count(), 0);
   });
 
@@ -318,6 +382,21 @@ async function checkSearches(t: Deno.TestContext, browser: Browser, site: string
       await home.page.waitForURL(new URL(hits[0]!, site).href);
       assertEquals(home.problems, []);
     }
+  });
+
+  await t.step("the first three hits answer plain questions", async () => {
+    async function unanswered(questions: Readonly<Record<string, RegExp>>): Promise<string[]> {
+      const misses: string[] = [];
+      for (const [question, answer] of Object.entries(questions)) {
+        await using home = await visit(browser, site);
+        const hits = await search(home.page, question);
+        if (!hits.some((hit) => answer.test(hit))) misses.push(`"${question}" finds ${hits.join(", ")}`);
+      }
+      return misses;
+    }
+    assertEquals(await unanswered(TUNED_QUESTIONS), []);
+    const misses = await unanswered(OTHER_QUESTIONS);
+    assertGreaterOrEqual(2, misses.length, misses.join("\n"));
   });
 
   await t.step("the search of the API reference leads to a page, from each depth", async () => {

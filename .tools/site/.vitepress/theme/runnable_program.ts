@@ -5,12 +5,16 @@
  */
 
 import { withBase } from "vitepress";
-import { defineComponent, h, onMounted, onUnmounted, ref, shallowRef } from "vue";
-import type { RunnerMessage } from "../../runner/worker.ts";
+import { defineComponent, h, onMounted, onUnmounted, ref, shallowRef, type VNode } from "vue";
+import type { RunnerMessage } from "../../runner/report.ts";
 import { highlight } from "./edited_code.ts";
 
 const RUN_MAX_SECONDS = 30;
 const INVITATION = "You can edit this program, and run it with Ctrl+Enter. Its types are not checked here.";
+
+function spanOf({ kind, text }: RunnerMessage): VNode {
+  return h("span", { class: [kind, { table: /^ *┌/.test(text) }] }, `${text}\n`);
+}
 
 /** Wraps the highlighted code block in its slot. */
 export const RunnableProgram = defineComponent((_props, { slots }) => {
@@ -42,9 +46,8 @@ export const RunnableProgram = defineComponent((_props, { slots }) => {
     worker.value.onmessage = ({ data }) => receive(data);
     worker.value.onerror = (event) => {
       event.preventDefault();
-      if (!event.message) return stop("Cannot load the library. The connection may be down, or this browser too old.");
-      receive({ kind: "error", text: event.message });
-      stop("Failed.");
+      // An error with a message was thrown in the Worker, which reports it with its line.
+      if (!event.message) stop("Cannot load the library. The connection may be down, or this browser too old.");
     };
     worker.value.postMessage(code().innerText);
     timer = setTimeout(() => stop(`Stopped after ${RUN_MAX_SECONDS} seconds.`), RUN_MAX_SECONDS * 1_000);
@@ -55,6 +58,8 @@ export const RunnableProgram = defineComponent((_props, { slots }) => {
     output.value = [];
     code().innerHTML = original;
     isEdited.value = false;
+    // The Reset button disappears, and the focus would leave this program, whose keys would then do nothing.
+    element.value!.querySelector<HTMLElement>(".run")!.focus();
   }
 
   function onInput(): void {
@@ -89,6 +94,6 @@ export const RunnableProgram = defineComponent((_props, { slots }) => {
         isEdited.value && h("button", { class: "reset", onClick: reset }, "Reset"),
         h("span", { role: "status" }, status.value),
       ]),
-      h("pre", { role: "log" }, output.value.map(({ kind, text }) => h("span", { class: kind }, `${text}\n`))),
+      h("pre", { role: "log" }, output.value.map(spanOf)),
     ]);
 });
