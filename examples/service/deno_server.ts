@@ -4,22 +4,15 @@
  * @module
  */
 
-import { problem } from "./api.ts";
 import type { Handler, ListenOptions } from "./node_server.ts";
 
 /** This lets the file pass `tsc` in a project for Node.js. */
 declare const Deno: { serve(options: ListenOptions, handler: Handler): AsyncDisposable };
 
-/**
- * Listens until the result is disposed of. It refuses every WebSocket, because those of `Deno.serve` accept messages of
- * any size.
- */
+/** Listens until the result is disposed of. The gateway refuses WebSockets here, so its clients use HTTP. */
 export function serveWithoutWebSockets(options: ListenOptions, handler: Handler): AsyncDisposable {
   if (!("Deno" in globalThis)) throw new Error("Cannot use --no-websockets: it needs Deno");
-  return Deno.serve(options, async (request, info) => {
-    const isWebSocket = /websocket/i.test(request.headers.get("upgrade") ?? "");
-    return uncached(isWebSocket ? problem(400, "This service accepts no WebSockets") : await handler(request, info));
-  });
+  return Deno.serve(options, async (request, info) => uncached(await handler(request, info)));
 }
 
 /** A proxy or a CDN could otherwise serve an old balance or health check. A route's own header takes precedence. */

@@ -54,7 +54,7 @@ export interface OfferView {
 interface OfferState {
   readonly round: number;
   /** In Unix time, because the system's monotonic clock means nothing on another node. */
-  readonly endsAt: number;
+  readonly endsAt?: number;
 }
 
 class Offer extends MethodActor {
@@ -62,7 +62,7 @@ class Offer extends MethodActor {
   readonly #node: string;
   #state: OfferState;
 
-  constructor(node: string, state: OfferState = { round: 1, endsAt: Date.now() + OFFER_MS }) {
+  constructor(node: string, state: OfferState = { round: 1 }) {
     super();
     this.#node = node;
     this.#state = state;
@@ -70,11 +70,13 @@ class Offer extends MethodActor {
 
   override started(ctx: ContextOf<Offer>): void {
     // A timer does not move, so the next actor sets it again from the deadline in the state.
-    ctx.runLater(Math.max(0, this.#state.endsAt - Date.now()), { type: "change" });
+    const { round, endsAt = ctx.now + OFFER_MS } = this.#state;
+    this.#state = { round, endsAt };
+    ctx.runLater(Math.max(0, endsAt - ctx.now), { type: "change" });
   }
 
   change(_: object, ctx: ContextOf<Offer>): void {
-    this.#state = { round: this.#state.round + 1, endsAt: Date.now() + OFFER_MS };
+    this.#state = { round: this.#state.round + 1, endsAt: ctx.now + OFFER_MS };
     ctx.runLater(OFFER_MS, { type: "change" });
   }
 

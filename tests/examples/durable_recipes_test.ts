@@ -1,14 +1,13 @@
-// The recipe for a debounce, and the example of MCP sessions, in virtual time.
+// The examples of a debounce and of MCP sessions, in virtual time.
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ActorFailedError, ActorSystem, ask } from "../../mod.ts";
 import { Entities, MemoryStore } from "../../src/durable/mod.ts";
 import { needs } from "../support/permissions.ts";
-import { blockOf, exampleOf, type RecipeContext, recipeTest, type Untyped } from "./recipes.ts";
+import { exampleOf, type RecipeContext, recipeTest, type Untyped } from "./recipes.ts";
 
 needs("read");
 
-const PAGE = "recipes/durable_actors";
 const SECOND = 1_000;
 const MINUTE = 60_000;
 
@@ -49,7 +48,8 @@ class SearchIndex {
   }
 
   async startEditor(): Promise<Process> {
-    const code = `${await blockOf(PAGE, "class Doc")}
+    const example = (await exampleOf("debounce")).replace(/^function updateSearchIndex[^]*?^}/m, "");
+    const code = `${example}
       const Docs = entity("doc");
       entities.host(Docs, () => new Doc({ text: "", version: 0, deadline: null }));
       const edit = (text, key = "a") => ask(entities.at(Docs, key)).edit({ text });`;

@@ -68,6 +68,7 @@ const NOT_ON_A_PAGE = [
   "sharding/claim.ts",
   "service_tree.ts",
   "mcp_sessions.ts",
+  "debounce.ts",
 ];
 /** The files that a suite of `deno task test:slow` runs. */
 const IN_SLOW_SUITES = Object.values({

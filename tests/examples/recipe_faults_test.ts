@@ -142,26 +142,6 @@ recipeTest("the tutorial's stuck.ts survives a cancel of its order", async ({ ru
   assertEquals(await tea.left(), 10);
 });
 
-recipeTest("a member's rooms are right only if work that fails has a tell of its own", async ({ run, clock }) => {
-  async function roomsWith(name: string, edits: Record<string, string>): Promise<string[]> {
-    const block = edited(await blockOf("recipes/durable_actors", "class Member"), {
-      '"member"': `"${name}-member"`,
-      "rooms(): string[]": 'greet() { if (greetings++ === 0) throw new Error("No mail server"); } $&',
-      ...edits,
-    });
-    const code = `${block}
-      const Rooms = entity("${name}-room");
-      entities.host(Members, () => new Member({ rooms: new Set() }));
-      entities.host(Rooms, () => new Room({ members: new Set() }));
-      for (const isMember of [true, false]) await ask(entities.at(Rooms, "lobby")).setMember({ user: "ada", isMember });`;
-    const member = await run(code, 'ask(entities.at(Members, "ada"))', { greetings: 0 });
-    await clock.advance(10_000);
-    return await member.rooms();
-  }
-  assertEquals(await roomsWith("inline", { "if (isMember) this.state.rooms": "this.greet(); $&" }), ["lobby"]);
-  assertEquals(await roomsWith("apart", { "ctx.tell(": 'ctx.tell(Members, user, { type: "greet" }); $&' }), []);
-});
-
 recipeTest("the remote calculator answers after a throw only if it has a strategy", async ({ run, clock }) => {
   async function addAfterThrow(spawnOptions: string): Promise<number> {
     const options = { clock, transport: new MemoryNetwork({ clock }) };

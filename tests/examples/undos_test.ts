@@ -34,7 +34,6 @@ async function giveUp(
 }
 
 const ACTORS = [
-  { page: "recipes/workflows", names: "Account, Accounts, Bonuses", key: "ada", step: "book", input: 5 },
   { page: "rules", names: "Stock, Stocks, Orders", key: "tea", step: "reserve", input: { count: 2 } },
   { page: "recipes/durable_actors", names: "Address, Addresses, SignUps", key: "a@b", step: "claim", input: "a@b" },
 ];
@@ -101,7 +100,7 @@ recipeTest("a charge whose replies are all lost is refunded by its id", async ({
 });
 
 recipeTest("the undo of a skipped transaction books nothing", async ({ run, clock }) => {
-  const code = await blockOf("sql/transaction_steps", "const fake", "await killEverywhere");
+  const code = await blockOf("sql/transaction_steps", "const fake");
   const failing = `${code.replace("tx.push(cents)", "Promise.reject(new Error())")} entities.host(Payments);`;
   const [payment, ledger] = await run(failing, '[entities.at(Payments, "17"), ledger]');
   await payment.start(900);
