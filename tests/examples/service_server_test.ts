@@ -128,7 +128,7 @@ Deno.test("service/: with --no-websockets, it speaks HTTP/2, forbids caching, an
     const response = await fetch(`${url}/wallets/ada`, { method: "PUT", client: http2 });
     assertEquals(await response.json(), { cents: 0 });
     assertEquals(response.headers.get("cache-control"), "no-store");
-    await assertRejects(() => openRawSocket(`${url}/live`), Error, "HTTP/1.1 426");
+    await assertRejects(() => openRawSocket(`${url}/live`), Error, "HTTP/1.1 400");
 
     using stack = new DisposableStack();
     const options = { transport: httpTransport };
