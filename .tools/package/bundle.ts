@@ -48,6 +48,7 @@ await bundle.write({
   chunkFileNames: ({ moduleIds }: { moduleIds: string[] }) =>
     `chunks/${chunkName(moduleIds.map((id) => relative(folder, id).replaceAll("\\", "/")))}.js`,
   minifyInternalExports: false,
+  hoistTransitiveImports: false,
 });
 // A folder comes before its content, so the innermost ones go first.
 for (

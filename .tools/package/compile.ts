@@ -14,6 +14,19 @@ export const ROOT: URL = new URL("../../", import.meta.url);
 /** Bundlers find this lazily loaded module by its path, to leave it out for a browser. So it remains a file. */
 const SERVER_ONLY = "src/entities/opening/server_only/cluster.js";
 
+/** It stays as it is, because Rollup would replace each `export *` by a list of names. */
+const DURABLE_ENTRY = "src/durable/mod.js";
+
+/** What that entry joins. Each gets chunks of its own, so that a user's bundler can drop the unused ones. */
+const DURABLE_PARTS: readonly string[] = [
+  "src/entities/mod.js",
+  "src/entities/entities.js",
+  "src/entities/caller/caller.js",
+  "src/store/memory/mod.js",
+  "src/store/postgres/mod.js",
+  "src/workflow/api/declare.js",
+];
+
 /** `tar` gets only this name, because GNU tar takes the "C:" of a Windows path for a host. */
 const ARCHIVE = "packed.tgz";
 
@@ -36,7 +49,8 @@ export async function compile(folder: string, alsoKept: readonly string[] = []):
   const exported = Object.values<{ default: string }>(manifest.exports).map((entry) =>
     entry.default.slice("./".length)
   );
-  const entries = [...exported, ...Object.values(bin), SERVER_ONLY, ...alsoKept];
+  const entries = [...exported, ...Object.values(bin), SERVER_ONLY, ...DURABLE_PARTS, ...alsoKept];
+  const durableEntry = await Deno.readTextFile(`${target}/${DURABLE_ENTRY}`);
   const bundler = fileURLToPath(new URL("bundle.ts", import.meta.url));
   const permissions = ["--allow-read", `--allow-write=${target}`, "--allow-env"];
   await run(target, Deno.execPath(), [
@@ -49,6 +63,7 @@ export async function compile(folder: string, alsoKept: readonly string[] = []):
     ".",
     ...entries,
   ]);
+  await Deno.writeTextFile(`${target}/${DURABLE_ENTRY}`, durableEntry);
   for (const path of Object.values(bin)) await makeExecutable(`${target}/${path}`);
 }
 

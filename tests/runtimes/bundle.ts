@@ -39,7 +39,7 @@ export async function testBundle(t: Deno.TestContext, project: Project, archive:
 
   await t.step("a stack trace names classes and methods", async () => {
     await project.write({ "throws.js": THROWS });
-    assertMatch(await project.run("throws.js"), /^ +at \w*Entities\.at \(.*\/chunks\/durable\d*\.js:/m);
+    assertMatch(await project.run("throws.js"), /^ +at \w*Entities\.at \(.*\/chunks\/\w+\.js:/m);
   });
 
   await t.step("an entry point loads no chunk and no package of a layer that it does not need", async () => {
@@ -49,6 +49,7 @@ export async function testBundle(t: Deno.TestContext, project: Project, archive:
         remote: /durable|cluster|croner/,
         cluster: /durable|croner/,
         telemetry: /durable|croner/,
+        keyed: /durable|store|workflow|sharding|cluster|croner/,
         durable: /remote|cluster|postgres|protobufjs/,
       })
     ) {
@@ -59,7 +60,7 @@ export async function testBundle(t: Deno.TestContext, project: Project, archive:
   });
 
   await t.step("the declarations have their documentation", async () => {
-    assertMatch(await Deno.readTextFile(`${installed}/src/durable/entities.d.ts`), /^ \* @example/m);
+    assertMatch(await Deno.readTextFile(`${installed}/src/entities/entities.d.ts`), /^ \* @example/m);
   });
 
   await t.step("the archive is small, and holds no source map and no path of the machine that made it", async () => {
