@@ -184,3 +184,20 @@ Deno.test("Turns that arrive while a commit waits for its statement join it, and
     const outcomes = await Promise.all([push("d"), later("e", [event(1), event(1)]), later("f")]);
     assertEquals([outcomes, gate.claim.position], [["stored", "refused", "stored"], 5]);
   }));
+
+Deno.test("A used key keeps out only the shards with first turns, and a fenced one stays fenced", () =>
+  counting(async ({ engine }) => {
+    const all = await taken(engine, 4);
+    const [used, fenced] = [all[1]!, all[3]!];
+    await used.shard.commit(used.claim, batch(used.claim, turn(used.entityId, { state: state("0") })));
+    used.claim = { ...used.claim, position: 1 };
+    await fenced.shard.take("b");
+    const commits = await Promise.all(
+      all.map(({ shard, claim, entityId }, n) =>
+        shard.commit(claim, batch(claim, turn(entityId, { state: state("1"), isFirst: n < 2 })))
+      ),
+    );
+    assertEquals(commits.map(({ kind }) => kind), ["duplicate", "duplicate", "stored", "fenced"]);
+    const loaded = await Promise.all(all.map(({ shard, entityId }) => shard.load(entityId)));
+    assertEquals(loaded.map((one) => one.state?.text), [undefined, "0", "1", undefined]);
+  }));

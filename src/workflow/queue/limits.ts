@@ -47,7 +47,7 @@ export const JOB_REPORTS_MAX = 10_000;
 /** How often a dispatcher adopts the limits of a reporting node. Nodes differ throughout a rolling deployment. */
 export const LIMITS_ADOPTED_EVERY_MS = 1_000;
 
-/** How many jobs in each state one query counts. That takes the store some 30 ms. */
+/** How many jobs in each state one query counts. That takes the store up to about 100 ms. */
 export const CENSUS_PAGE = 10_000;
 
 /**
