@@ -5,7 +5,7 @@
  */
 
 import { ask, MessageError, Rejection } from "@cinema/cinema";
-import type { Entities } from "@cinema/cinema/durable";
+import type { Entities } from "@cinema/cinema/keyed";
 import { Carts, OFFER_KEY, Offers } from "./shop.ts";
 
 /** The lengths are limited, because `entities.at` throws for a very long key, and a state must stay small. */

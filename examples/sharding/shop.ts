@@ -6,7 +6,7 @@
  */
 
 import { type ContextOf, type MessagesOf, MethodActor, Rejection, SupervisorStrategy } from "@cinema/cinema";
-import { type Entities, type Entity, entity } from "@cinema/cinema/durable";
+import { type Entities, type Entity, entity } from "@cinema/cinema/keyed";
 
 const ITEMS_MAX = 1_000;
 const OFFER_MS = 1_000;
