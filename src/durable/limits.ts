@@ -1,5 +1,5 @@
 /**
- * The limits and defaults of a shard in this process, with their reasons.
+ * The limits and defaults of durable actors and their shards, with their reasons.
  * @module
  */
 

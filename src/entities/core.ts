@@ -29,7 +29,7 @@ import type { Projection, ProjectionSpec } from "../durable/projection/projectio
 import { ProjectionGaps } from "../durable/projection/projection_gaps.ts";
 import { SuspectLog } from "../durable/crashes/suspect_log.ts";
 import { WorkCounts } from "../durable/shard/work_counts.ts";
-import type * as Leases from "../durable/ownership/leased_router.ts";
+import type * as Leases from "./opening/leases.ts";
 import { forwardersOf } from "../durable/inbox/forwarder.ts";
 import { IndexQuery, type ListedActor } from "../durable/index/query.ts";
 import type { IndexRange } from "../durable/index/range.ts";
@@ -101,7 +101,7 @@ export interface ProjectionArgs extends Pick<ProjectionSpec, "name" | "into"> {
 }
 
 /** Sharding by leases, which only a program with a shared store needs. */
-const leases: OnDemand<typeof Leases> = new OnDemand(() => import("../durable/ownership/leased_router.ts"));
+const leases: OnDemand<typeof Leases> = new OnDemand(() => import("./opening/leases.ts"));
 
 /** Adds durable actors and workflows, on one store. */
 export class EntitiesCore extends KeyedCore implements EngineHost {
@@ -138,6 +138,7 @@ export class EntitiesCore extends KeyedCore implements EngineHost {
     this.feeds = new FeedSubscriptions({ system, isClustered, hosted, emit: shared.emit, home: () => this.home });
     const probe = this.reporter.probe = runtimeOf(system).instrument?.durable(this.view);
     this.reporter.storeName = () => this.home.name;
+    this.reporter.workflowFailureOf = (event) => workflowEngine.loaded?.failureOf(event);
     const builtIns = new Map<string, FindBuiltIn>();
     for (const name of [OUTPUT_KIND, QUEUE_KIND, SCHEDULE_KIND]) {
       builtIns.set(name, () => this.withEngine(({ BUILT_INS }) => BUILT_INS[name]!));

@@ -5,7 +5,6 @@
 
 import type { Clock } from "../base/clock.ts";
 import { ShardPresence } from "../durable/presence/shard_presence.ts";
-import { isNotificationCheck, isTabReport } from "../durable/presence/tabs.ts";
 import { withCode } from "../keyed/error_codes.ts";
 import { isFeedOperation } from "../durable/feed/protocol.ts";
 import type { Publisher } from "../durable/feed/publisher.ts";
@@ -13,15 +12,33 @@ import type { BackfillScans } from "../durable/index/backfill_scans.ts";
 import type { Features } from "../durable/shard/features.ts";
 import type { EntityRouter } from "../durable/shard/entity_router.ts";
 import { InMemoryActors } from "../keyed/actors/loaded_actors.ts";
-import { isReceiptOperation } from "../durable/repair/receipts.ts";
 import { createScans } from "../durable/index/build.ts";
-import { isIndexRead } from "../durable/index/protocol.ts";
 import { ShardIndexes } from "../durable/index/shard_indexes.ts";
-import { isActorOperation, performActorOperation, performOnReceipt } from "../durable/repair/perform.ts";
+import { performActorOperation, performOnReceipt } from "../durable/repair/perform.ts";
 import { kindOf } from "../keyed/entity_id.ts";
 import { readReply } from "../workflow/journal/watchers.ts";
 import { StartOrder } from "../workflow/run/start_order.ts";
 import { workflowEngine } from "../workflow/carried_engine.ts";
+import type { Shard } from "../durable/shard/shard.ts";
+import type { SendOptions } from "../actor/addr.ts";
+
+type Handler = (shard: Shard, entityId: string, operation: never, options?: SendOptions) => unknown;
+
+const readIndex: Handler = (shard, entityId, operation, options) =>
+  (shard.indexes as ShardIndexes).respond(kindOf(entityId), operation, options?.signal);
+
+/** The operations on durable actors, by name. Those of feeds and of workflows have their own dispatch. */
+const HANDLERS: ReadonlyMap<string, Handler> = new Map<string, Handler>([
+  ["readReceipt", performOnReceipt],
+  ["storeReceipt", performOnReceipt],
+  ["inspect", performActorOperation],
+  ["deliverNow", performActorOperation],
+  ["drop", performActorOperation],
+  ["attendance.report", (shard, entityId, report) => (shard.presence as ShardPresence).report(entityId, report)],
+  ["attendance.check", (shard, entityId, check) => (shard.presence as ShardPresence).check(entityId, check)],
+  ["index.read", readIndex],
+  ["index.count", readIndex],
+]);
 
 /** Creates the hooks through which the shards of one `Entities` call the features that are built on them. */
 export function featuresOf(publisher: Publisher, router: () => EntityRouter, clock: Clock): Features {
@@ -36,13 +53,8 @@ export function featuresOf(publisher: Publisher, router: () => EntityRouter, clo
     async operate(shard, entityId, operation, options): Promise<unknown> {
       if (isFeedOperation(operation)) return await publisher.respond(shard, entityId, operation, options);
       if (shard instanceof InMemoryActors) throw notWorkflowError(entityId);
-      if (isReceiptOperation(operation)) return await performOnReceipt(shard, entityId, operation);
-      if (isActorOperation(operation)) return await performActorOperation(shard, entityId, operation);
-      if (isTabReport(operation)) return await (shard.presence as ShardPresence).report(entityId, operation);
-      if (isNotificationCheck(operation)) return await (shard.presence as ShardPresence).check(entityId, operation);
-      if (isIndexRead(operation)) {
-        return await (shard.indexes as ShardIndexes).respond(kindOf(entityId), operation, options?.signal);
-      }
+      const handle = HANDLERS.get(operation.name);
+      if (handle !== undefined) return await handle(shard, entityId, operation as never, options);
       const engine = workflowEngine.loaded ?? await workflowEngine.load(clock);
       return await (engine.operate(shard, entityId, operation, options) ?? Promise.reject(notWorkflowError(entityId)));
     },

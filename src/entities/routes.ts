@@ -1,6 +1,6 @@
 /**
  * Routes the calls of an `Entities` to the `EntitiesCore` that implements them. The routes in this file always use the
- * same core, while those in `./reload/` switch to the new core after a hot reload.
+ * same core, while those in `reload/` switch to the new core after a hot reload.
  * @module
  */
 

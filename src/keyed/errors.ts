@@ -229,6 +229,3 @@ export function overloadError(target: string, messageType: string, waitsFor: str
   const text = `Cannot deliver "${messageType}" to ${target}: too many calls wait ${waitsFor}. Try again later`;
   return new MailboxFullError(text, { target, messageType });
 }
-
-/** The prefix of a hold's reason when the code throws an ordinary error outside a step. */
-export const CODE_FAILED = "its code has failed";

@@ -193,3 +193,16 @@ export function deliveryFailed(
 ): DeliveryFailed {
   return { kind: "delivery-failed", entity: kindOf(entityId), key: keyOf(entityId), ...about };
 }
+
+/** A failure that might not reach any caller, and so must be reported. */
+export interface Failure {
+  /** The source of the failure: an actor, a workflow, `~projection/<name>` or `~store/<part>`. */
+  readonly entityId: string;
+  /** A description of the failure, for the log. */
+  readonly text: string;
+  readonly cause: unknown;
+  /** What the log says of the source, if that has not failed itself. */
+  readonly what?: string;
+  /** Advice that is appended after the message of the cause. */
+  readonly remedy?: string;
+}

@@ -29,6 +29,7 @@ import { codeAndOptions } from "./api/host_arguments.ts";
 import type { Kind } from "../keyed/kind.ts";
 
 export { Activations } from "./code/activations.ts";
+export { failureOf } from "./failures.ts";
 export { FailureWatch } from "./index/failure_watch.ts";
 export { WorkflowList } from "./index/list.ts";
 export { localQueues } from "./queue/client.ts";

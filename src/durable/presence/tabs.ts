@@ -6,7 +6,6 @@
  * @module
  */
 
-import type { Operation } from "../../keyed/routes.ts";
 import { CLOSED_TAB_MS, LATE_EXPIRY_MS, UNREPORTED_TAB_MS } from "./limits.ts";
 
 /** A client that is present at an actor. */
@@ -29,19 +28,11 @@ export interface TabReport {
   readonly tabs: readonly Tab[];
 }
 
-export function isTabReport(operation: Operation): operation is TabReport {
-  return operation.name === "attendance.report";
-}
-
 /** Asks whether the actor has been notified of all presence reports so far. The reply waits for the notification. */
 export interface NotificationCheck {
   readonly name: "attendance.check";
   /** The notifier id that a report returned. If the notifier has changed since, the report may have been lost. */
   readonly room: string;
-}
-
-export function isNotificationCheck(operation: Operation): operation is NotificationCheck {
-  return operation.name === "attendance.check";
 }
 
 interface TrackedTab {

@@ -62,11 +62,6 @@ export function needsReceipt({ name }: Operation): boolean {
   return REPAIR_OPERATIONS.has(name);
 }
 
-/** Whether an operation is about a receipt itself. */
-export function isReceiptOperation(operation: Operation): operation is ReadReceipt | StoreReceipt {
-  return operation.name === "readReceipt" || operation.name === "storeReceipt";
-}
-
 /** Adds receipts to the turn that makes the change. The repair was addressed to `entityId`. */
 export function addReceipts(turn: Turn, entityId: string, ids: ReceiptIds, answer: unknown, now: number): Turn {
   const at = Math.floor(now);

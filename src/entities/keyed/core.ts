@@ -60,7 +60,7 @@ export interface KeysOptions {
 }
 
 /** Cluster sharding, which only a program with a node needs. */
-export const sharding: OnDemand<typeof Sharding> = new OnDemand(() => import("../../sharding/sharded_router.ts"));
+const sharding: OnDemand<typeof Sharding> = new OnDemand(() => import("../../sharding/sharded_router.ts"));
 
 /**
  * Runs in-memory kinds on one system and node. The methods that mirror {@linkcode Entities} are documented there. The

@@ -12,26 +12,12 @@ import type { DurableProbe } from "../../actor/runtime/reporting/instrument.ts";
 import { warn } from "../../base/log.ts";
 import type { LogRecord } from "../../base/log_record.ts";
 import { type ActorSystem, runtimeOf } from "../../actor/system.ts";
-import { advisoryWarnings, type DurableEvent } from "../../keyed/events.ts";
+import { advisoryWarnings, type DurableEvent, type Failure } from "../../keyed/events.ts";
 import { EntityAddress } from "../../keyed/entity_ref.ts";
 import { mailboxClosedError } from "../../keyed/actors/loaded_actors.ts";
 import type { Routes } from "../../keyed/routes.ts";
 import { entityIdOf, kindOf } from "../../keyed/entity_id.ts";
-import { CODE_FAILED } from "../../keyed/errors.ts";
 import { type DurableStores, durableStoresOf } from "../inspection/inspection.ts";
-
-/** A failure that might not reach any caller, and so must be reported. */
-interface Failure {
-  /** The source of the failure: an actor, a workflow, `~projection/<name>` or `~store/<part>`. */
-  readonly entityId: string;
-  /** A description of the failure, for the log. */
-  readonly text: string;
-  readonly cause: unknown;
-  /** What the log says of the source, if that has not failed itself. */
-  readonly what?: string;
-  /** Advice that is appended after the message of the cause. */
-  readonly remedy?: string;
-}
 
 /** Routes that reject every message, because the address in a failure only identifies what failed. */
 const REJECTING_ROUTES: Routes = {
@@ -50,6 +36,8 @@ export class EventReporter {
   probe: DurableProbe | undefined;
   /** Returns the display name of the store. */
   storeName: () => string = () => "";
+  /** Describes a failure of a workflow or a schedule. */
+  workflowFailureOf: (event: DurableEvent) => Failure | undefined = () => undefined;
   readonly #system: ActorSystem;
   readonly #stores: DurableStores;
 
@@ -71,7 +59,7 @@ export class EventReporter {
     if (event.kind === "store-silent" || event.kind === "store-answers") {
       reports.outages?.setResponding(this.storeName(), event.kind === "store-answers");
     }
-    const failure = failureOf(event);
+    const failure = failureOf(event, this.workflowFailureOf);
     if (failure === undefined) return;
     const { entityId, text, cause, what, remedy = "" } = failure;
     if (advisoryWarnings.has(event)) {
@@ -98,14 +86,6 @@ function repeatedStepRecord({ workflow, key, step }: Extract<DurableEvent, { kin
   return { level: "warn", code: "entities.step-repeated", subject, message };
 }
 
-const NOT_A_BUG_ADVICE = ". If that is no bug, throw a Rejection to end the workflow, or throw inside a step to retry";
-
-const SKIP_REASONS = {
-  busy: "an earlier run has not ended",
-  missed: "no process ran it in time",
-  replaced: "a later one was due",
-} as const;
-
 /**
  * A note for failed sends. The event reports `doSend`, `trySend` and `tell()` all with the `source` `"doSend"`, which
  * could mislead a reader.
@@ -113,7 +93,7 @@ const SKIP_REASONS = {
 const TELL_SOURCE_NOTE = ". It may have been sent with trySend or tell(), which are also reported as doSend";
 
 /** Converts an event to a failure report, or returns undefined if it needs none. */
-function failureOf(event: DurableEvent): Failure | undefined {
+function failureOf(event: DurableEvent, describeOthers: EventReporter["workflowFailureOf"]): Failure | undefined {
   switch (event.kind) {
     case "delivery-failed": {
       const { entity, key, source, messageType, sender, tries, isRetried, error: cause } = event;
@@ -131,43 +111,6 @@ function failureOf(event: DurableEvent): Failure | undefined {
       return { entityId: entityIdOf(event.entity, event.key), text: `Cannot read ${event.what}`, cause: event.error };
     case "follow-failed":
       return { entityId: entityIdOf(event.entity, event.key), text: "Its followers are waiting", cause: event.error };
-    case "step-failed": {
-      const { workflow, key, step, isUndo, tries, error: cause } = event;
-      return {
-        entityId: entityIdOf(workflow, key),
-        text: `The ${isUndo ? "undo of" : "step"} "${step}" failed on attempt ${tries}`,
-        cause,
-      };
-    }
-    case "held": {
-      const remedy = textOf(event.error).startsWith(CODE_FAILED) ? NOT_A_BUG_ADVICE : "";
-      return {
-        entityId: entityIdOf(event.workflow, event.key),
-        text: "The workflow is held",
-        cause: event.error,
-        remedy,
-      };
-    }
-    case "warning":
-      return { entityId: entityIdOf(event.workflow, event.key), text: event.text, cause: undefined };
-    case "schedule-skipped": {
-      const { workflow, name, reason, from, to, count } = event;
-      const first = new Date(from).toISOString();
-      const last = new Date(to).toISOString();
-      const runs = count === 1 ? `its run of ${first}` : `${count} runs from ${first} to ${last}`;
-      const text = `The schedule "${name}" has skipped ${runs}, because ${SKIP_REASONS[reason]}`;
-      return { entityId: entityIdOf(workflow, name), text, cause: undefined };
-    }
-    case "schedule-failed": {
-      const text = `The scheduled run was undone: ${event.reason}`;
-      return { entityId: entityIdOf(event.workflow, event.key), text, cause: undefined };
-    }
-    case "key-reused": {
-      const { workflow, key, by, reason } = event;
-      const sender = by === undefined ? "a durable actor" : `/${entityIdOf(by.kind, by.key)}`;
-      const text = `The workflow does not run again for ${sender}: ${reason}; use a new key`;
-      return { entityId: entityIdOf(workflow, key), text, cause: undefined };
-    }
     case "gateway-failed": {
       const entityId = event.entity === "" ? "~gateway/clients" : entityIdOf(event.entity, event.key);
       return { entityId, text: `The gateway cannot ${event.action}`, cause: event.error };
@@ -204,6 +147,13 @@ function failureOf(event: DurableEvent): Failure | undefined {
     }
     case "closed":
       return { entityId: "~store/connection", text: "Nothing can be stored any more", cause: event.error };
+    case "step-failed":
+    case "held":
+    case "warning":
+    case "schedule-skipped":
+    case "schedule-failed":
+    case "key-reused":
+      return describeOthers(event);
     // These events need no failure report. For `not-stored` and `shard-lost`, each affected message is already reported
     // to its sender, or as a failed delivery.
     case "not-stored":

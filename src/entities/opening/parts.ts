@@ -57,6 +57,6 @@ export async function openParts(where: StoreLocation, opening: PendingOpen): Pro
 }
 
 async function openMemory(): Promise<Store & AsyncDisposable> {
-  const { MemoryStore } = await import("../../store/memory/store.ts");
+  const { MemoryStore } = await import("./memory.ts");
   return new MemoryStore();
 }

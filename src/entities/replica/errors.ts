@@ -5,7 +5,7 @@
 
 import { isLoopback, parseAddress } from "../../../remote/spi.ts";
 import type { Leaseholder } from "../../store/postgres/replica_table.ts";
-// Importing the entry keeps esbuild from cutting its code into further chunks, which would add 3 KB.
+// From the entry, to save chunks; see `../opening/leases.ts`.
 import { StoreError } from "../mod.ts";
 import { textOf } from "../../actor/spi.ts";
 import { BUSY_GIVE_UP_MS, needTunnel } from "../../../cluster/node/replica_names.ts";

@@ -108,3 +108,6 @@ export function stackOf(error: unknown): string | undefined {
     return undefined;
   }
 }
+
+/** The prefix of a hold's reason when the code throws an ordinary error outside a step. */
+export const CODE_FAILED = "its code has failed";

@@ -8,8 +8,7 @@
  * @module
  */
 
-import { AgainError } from "../api/errors.ts";
-import { CODE_FAILED } from "../../keyed/errors.ts";
+import { AgainError, CODE_FAILED } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import type { LateCall } from "../history/commands.ts";
 import type { EndingFlags } from "../history/lifecycle.ts";

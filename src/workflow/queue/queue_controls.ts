@@ -8,13 +8,13 @@ import { type Kind, shown } from "../../keyed/kind.ts";
 import { KNOWN_OPTIONS } from "../known_options.ts";
 import { optional } from "../../keyed/optional.ts";
 import type { Routes } from "../../keyed/routes.ts";
-import { askQueue, type GroupOptions, type QueueDetails, queueDetails } from "../../workflow/queue/client.ts";
-import { PAUSED_INDEFINITELY } from "../../workflow/queue/group_rules.ts";
-import { shortIdOf } from "../../workflow/queue/messages.ts";
-import { endOfPause, type QueueOverrides } from "../../workflow/queue/options.ts";
-import { checkOverrides, limitNamesOf, limitText, type Patch, shownOverrides } from "../../workflow/queue/overrides.ts";
-import { type QueueMessage, QUEUES } from "../../workflow/queue/queue_actor.ts";
-import { HostedWorkflowKind } from "../../workflow/run/hosted_workflow_kind.ts";
+import { askQueue, type GroupOptions, type QueueDetails, queueDetails } from "./client.ts";
+import { PAUSED_INDEFINITELY } from "./group_rules.ts";
+import { shortIdOf } from "./messages.ts";
+import { endOfPause, type QueueOverrides } from "./options.ts";
+import { checkOverrides, limitNamesOf, limitText, type Patch, shownOverrides } from "./overrides.ts";
+import { type QueueMessage, QUEUES } from "./queue_actor.ts";
+import { HostedWorkflowKind } from "../run/hosted_workflow_kind.ts";
 import type { EngineHost } from "../engine.ts";
 
 /** The options of `pauseQueue`. */

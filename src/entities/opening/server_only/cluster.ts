@@ -7,6 +7,6 @@
 import type { Platform } from "../platform.ts";
 
 export const loaders: Pick<Platform, "loadReplica" | "loadPostgres"> = {
-  loadReplica: async () => (await import("../../../entities/replica/replica.ts")).openReplica,
-  loadPostgres: () => import("../../../entities/replica/database_url.ts"),
+  loadReplica: async () => (await import("../../replica/replica.ts")).openReplica,
+  loadPostgres: () => import("../../replica/database_url.ts"),
 };

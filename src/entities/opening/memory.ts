@@ -1,0 +1,8 @@
+/**
+ * What `open` loads for a store in memory.
+ * @module
+ */
+
+export { MemoryStore } from "../../store/memory/store.ts";
+// See `leases.ts`.
+export { Entities } from "../mod.ts";
