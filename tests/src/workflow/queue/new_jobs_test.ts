@@ -84,7 +84,10 @@ test("after a used key, further ones cost no commit", async () => {
   const [world, keys] = [new World(), keysUpTo(10)];
   await world.live((entities) => startAll(entities, keys));
   await world.live(async (entities) => {
-    for (const key of keys) assertEquals(await at(entities, key).start(key), false);
+    for (const key of keys) {
+      assertEquals(await at(entities, key).start(key), false);
+      await delay(world.clock, 100);
+    }
     assertEquals(world.commits, 1);
   });
 });

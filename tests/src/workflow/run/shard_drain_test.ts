@@ -174,6 +174,8 @@ Deno.test("jobs keep their slots through a quick handover", async () => {
   await fleet.add(old, [LONG], [1_000, 60_000]);
   await fleet.add(old, [NEAR[0]!], [500, 60_000]);
   await fleet.add(old, [NEAR[1]!], [500]);
+  // Groups take turns in no fixed order, so these three must have their slots before further jobs arrive.
+  await fleet.clock.advance(100);
   await fleet.add(old, [NEAR[2]!, ...FAR.slice(0, 3)], [60_000]);
   await fleet.replace(old);
   await fleet.clock.advance(5_000);
