@@ -24,6 +24,7 @@ interface Documented {
 interface Declaration extends Documented {
   readonly kind: string;
   readonly def: {
+    readonly target?: { readonly filename: string };
     readonly properties?: readonly Field[];
     readonly extends?: readonly Type[];
     readonly typeParams?: readonly { readonly name: string; readonly constraint?: Type }[];
@@ -73,7 +74,10 @@ function declarationOf(docs: Docs, name: string, from: string): Declaration {
   );
   // Several entry points have a `CloseOptions` or a `PoolOptions`.
   const found = named.length === 1 ? named[0] : named.find((it) => [it.entry, it.location.filename].includes(from));
-  if (found?.kind === "interface") return found;
+  // Of the entry points that export the same interface, one has the declaration, and the others refer to it.
+  const file = (found?.def.target ?? found?.location)?.filename;
+  const declared = named.find((it) => it.kind === "interface" && it.location.filename === file);
+  if (declared !== undefined) return declared;
   throw new Error(`${name} is not a public interface of ${from}. For a type alias, name the interface that it uses`);
 }
 

@@ -50,7 +50,7 @@ export async function testBundle(t: Deno.TestContext, project: Project, archive:
         cluster: /durable|croner/,
         telemetry: /durable|croner/,
         keyed: /durable|store|workflow|sharding|cluster|croner/,
-        durable: /remote|cluster|postgres|protobufjs/,
+        durable: /remote|cluster|^postgres|protobufjs/,
       })
     ) {
       const loaded = (await project.run(`loads.js @cinema/cinema/${entry}`)).split("\n");

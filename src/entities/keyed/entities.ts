@@ -45,6 +45,27 @@ export interface CloseOptions {
  *
  * Each actor is started by its first message, and stops when it is idle. In a cluster, the nodes that host a kind share
  * its keys. The `Entities` of `@cinema/cinema/durable` extends this class.
+ *
+ * @example
+ * ```ts
+ * import { ask, MethodActor } from "@cinema/cinema";
+ * import { Entities, entity } from "@cinema/cinema/keyed";
+ * import { assertEquals } from "@std/assert";
+ *
+ * class Counter extends MethodActor {
+ *   #count = 0;
+ *   add(): number {
+ *     return ++this.#count;
+ *   }
+ * }
+ * const Counters = entity<Counter>("counter");
+ *
+ * await using entities = await Entities.open();
+ * entities.hostInMemory(Counters, () => new Counter());
+ * await ask(entities.at(Counters, "ada")).add();
+ * assertEquals(await ask(entities.at(Counters, "ada")).add(), 2);
+ * assertEquals(await ask(entities.at(Counters, "bob")).add(), 1);
+ * ```
  */
 export class Entities implements AsyncDisposable {
   readonly #routes: KeyedRoutes;

@@ -9,6 +9,7 @@ import { grantsSql } from "./sql.ts";
  * The migration locks no table and changes no function that running nodes use. Its tables may already exist, if the
  * rows of a format 3 store were copied into tables created by a later script.
  */
+// deno-lint-ignore no-inferrable-types -- `isolatedDeclarations` demands the type.
 export const FORMAT_4: string = `-- The secret of the replicas. Whoever can read it can join them.
 create table if not exists cinema.cluster_key(one boolean primary key default true check (one), key text not null);
 
