@@ -52,8 +52,6 @@ export {
   setInstrument,
   type TracedAttempt,
 } from "./runtime/reporting/instrument.ts";
-export { type Series, StoreFigures } from "./runtime/reporting/store_figures.ts";
-export { STORE_METRICS, type StoreMetric } from "./runtime/reporting/store_metrics.ts";
 export { identityOf, type Loaded, loadOf, UNREADY } from "./runtime/running/load.ts";
 export { LagMeter } from "./runtime/reporting/lag_meter.ts";
 export { framesOf } from "./runtime/reporting/occurrences.ts";

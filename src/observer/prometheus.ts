@@ -5,14 +5,9 @@
  */
 
 import type { DurableStores } from "../entities/spi.ts";
-import {
-  type Clock,
-  type Inspection,
-  type MailboxTotals,
-  type Series,
-  STORE_METRICS,
-  StoreFigures,
-} from "../actor/spi.ts";
+import type { Clock, Inspection, MailboxTotals } from "../actor/spi.ts";
+import { type Series, StoreFigures } from "../telemetry/store_figures.ts";
+import { STORE_METRICS } from "../telemetry/store_metrics.ts";
 import type { ClusterNode, NodeStatus } from "../../cluster/mod.ts";
 import { type StoreCount, sumOver } from "./durable_view.ts";
 import type { History } from "./history.ts";

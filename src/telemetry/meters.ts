@@ -13,14 +13,9 @@ import {
   type UpDownCounter,
 } from "@opentelemetry/api";
 import type { NodeStatus } from "../../cluster/mod.ts";
-import {
-  type DurableCounts,
-  type MemberView,
-  type Series,
-  STORE_METRICS,
-  StoreFigures,
-  type StoreMetric,
-} from "../actor/spi.ts";
+import type { DurableCounts, MemberView } from "../actor/spi.ts";
+import { type Series, StoreFigures } from "./store_figures.ts";
+import { STORE_METRICS, type StoreMetric } from "./store_metrics.ts";
 import type { Guard } from "./guard.ts";
 import { Labels, nameText } from "./labels.ts";
 

@@ -4,7 +4,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { durableStoresOf } from "../../../../src/entities/inspection/inspection.ts";
 import { workflow } from "../../../../src/durable/mod.ts";
 import { backendOf } from "../../../../src/store/store.ts";
-import { StoreFigures } from "../../../../src/actor/runtime/reporting/store_figures.ts";
+import { StoreFigures } from "../../../../src/telemetry/store_figures.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { DurableCounts, KindCounts, QueueCounts, ScheduleTimes, TroubleFigures } from "./instrument.ts";
+import type { DurableCounts, KindCounts, QueueCounts, ScheduleTimes, TroubleFigures } from "../actor/spi.ts";
 
 /** One value for each name, such as that of a kind. */
 type FiguresByName = ReadonlyMap<string, number>;
