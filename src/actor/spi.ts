@@ -43,14 +43,18 @@ export {
   type DurableProbe,
   type Handling,
   type Instrument,
+  type KindCounts,
   type MemberView,
   type MessageTrace,
+  type QueueCounts,
   type RemoteCall,
   type RemoteMessage,
   type RemoteTell,
   type ReplyProbe,
+  type ScheduleTimes,
   setInstrument,
   type TracedAttempt,
+  type TroubleFigures,
 } from "./runtime/reporting/instrument.ts";
 export { identityOf, type Loaded, loadOf, UNREADY } from "./runtime/running/load.ts";
 export { LagMeter } from "./runtime/reporting/lag_meter.ts";
