@@ -66,6 +66,8 @@ interface PredecessorWait extends PromiseWithResolvers<void> {
 export class ExclusiveActors extends InMemoryActors {
   readonly locks: KeyLocks = new KeyLocks((holder) => this.#endWait(holder));
   hasStartedAny = false;
+  /** Whether other nodes may soon start the next actors, so that these handle only their mailboxes. */
+  isHurried = false;
   readonly #kind: InMemoryKind;
   readonly #context: KeyedContext;
   readonly #states: CarriedStates | undefined;
@@ -196,16 +198,24 @@ export class ExclusiveActors extends InMemoryActors {
     // The stop loses a state that a new host may still take, so such a handler gets the time of a move.
     if (this.#states !== undefined) limitMs = Math.max(limitMs, DRAIN_GRACE_MS + STOP_TIMEOUT_MS - graceMs);
     for (const cell of this.locks.cells()) {
-      const { busyMs, loop: { stop, incarnation } } = cell;
-      if (busyMs === undefined || !stop?.drain || incarnation?.isClosed) continue;
+      const { busyMs, loop } = cell;
+      if (busyMs === undefined || cell.isAlive || loop.stop?.drain === false || loop.incarnation?.isClosed) continue;
       if (busyMs < limitMs) leftMs = Math.min(leftMs, limitMs - busyMs);
       else {
+        this.stopAfterMailbox(cell);
+        const stop = loop.stop!;
         const { hostReason } = stop;
         cell.requestStop("stopped", { timeout: graceMs });
         if (hostReason !== undefined) stop.hostReason = hostReason;
       }
     }
     return leftMs;
+  }
+
+  protected override timeForWork(timeout: number | undefined): number {
+    // Without a `stopTimeout`, only the time before the default one starts is available.
+    if (this.isHurried || (timeout === undefined && !this.#kind.hasStopTimeout)) return 0;
+    return this.#context.deadline.leftMs ?? Infinity;
   }
 
   /** The actors that have a key's mailbox. */

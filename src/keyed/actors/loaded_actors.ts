@@ -32,6 +32,7 @@ import { DELETE_TELL, Delivery, isQuery, nameOfTell } from "../delivery.ts";
 import { withCode } from "../error_codes.ts";
 import { RETRY } from "../limits.ts";
 import { StoredTellRuns } from "./stored_tell_runs.ts";
+import { finishWork } from "./unfinished_work.ts";
 import { deliveryFailed } from "../events.ts";
 import type { InMemoryChanges, KeyedContext } from "../router.ts";
 import type { Mailboxes } from "../routes.ts";
@@ -80,6 +81,8 @@ export class LoadedActors implements Mailboxes {
   /** Whether each actor stops as soon as its mailbox is empty; see `retiring.ts`. */
   #isRetiring = false;
   #closing: Promise<void> | undefined;
+  /** The actors that finish their work before they are asked to stop. */
+  readonly #finishing: Set<Cell> = new Set();
   /** After `close`: `Infinity` until the stop timeouts begin. */
   #drainTimeout: number | undefined;
   /** After `close`: the actors that still have messages to handle or to pass on. */
@@ -254,6 +257,9 @@ export class LoadedActors implements Mailboxes {
   readonly #removeEndedActor = (end: Terminated): void => {
     const { addr } = end;
     const entityId = addr.id.slice(1);
+    const cell = cellOf(addr)!;
+    // Its end has overruled the drain, as if the stop had been requested already.
+    if (this.#finishing.delete(cell) && cell.loop.stop) cell.loop.stop.hostReason = cell.loop.stop.reason;
     if (this.#loaded.get(entityId) === addr) {
       this.#loaded.delete(entityId);
       this.markDrained(entityId);
@@ -366,9 +372,24 @@ export class LoadedActors implements Mailboxes {
   }
 
   #requestDrain(cell: Cell): void {
-    const wasAlive = cell.isAlive;
-    cell.requestStop("stopped", { drain: true, timeout: this.#drainTimeout });
-    if (wasAlive) cell.loop.stop!.hostReason = this.closeReason;
+    const limitMs = this.timeForWork(this.#drainTimeout);
+    if (limitMs > 0 && this.#finishing.has(cell)) return;
+    const work = limitMs > 0 && cell.isAlive ? finishWork(cell, limitMs, this.closeReason === "moved") : undefined;
+    if (work === undefined) return this.stopAfterMailbox(cell);
+    this.#finishing.add(cell);
+    work.then((leftMs) => this.stopAfterMailbox(cell, leftMs));
+  }
+
+  /** The milliseconds available for `unfinished_work.ts` in a drain with this timeout. Durable actors need none. */
+  protected timeForWork(_timeout: number | undefined): number {
+    return 0;
+  }
+
+  /** Stops an actor once it has handled its mailbox, without waiting for its other work. */
+  protected stopAfterMailbox(cell: Cell, timeout: number | undefined = this.#drainTimeout): void {
+    const isFirstStop = cell.isAlive || (this.#finishing.delete(cell) && !cell.isStopping);
+    cell.requestStop("stopped", { drain: true, timeout });
+    if (isFirstStop) cell.loop.stop!.hostReason = this.closeReason;
   }
 }
 

@@ -106,7 +106,7 @@ export class OwnershipPeriod {
     const closed = new ClosedPeriod({ context, locks: this.actors.locks, states: this.#states, epoch });
     this.#closedPeriod = closed;
     // Skip the grace period if the lease is expiring, because other nodes may then start the next actors.
-    const skipsGrace = ownership.isExpiring;
+    const skipsGrace = this.actors.isHurried = ownership.isExpiring;
     const graceMs = skipsGrace ? 0 : Math.min(this.actors.drainGraceMs, context.deadline.leftMs ?? Infinity);
     const stopped = this.actors.close(context, graceMs);
     this.actors.resume();

@@ -186,7 +186,8 @@ export async function drainSubtree(root: Cell, timeout: number | undefined): Pro
   drain?.close();
 }
 
-function refuseOutsiders(root: Cell): void {
+/** From now on, the actor takes messages only from itself and its descendants. */
+export function refuseOutsiders(root: Cell): void {
   root.isAlive = false;
   countStopRequest();
   let waiter = root.mailboxIfAny?.senderQueueIfAny?.first;

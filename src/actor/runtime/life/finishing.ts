@@ -29,6 +29,8 @@ export interface Scope {
   readonly askTimeoutMs: number;
   /** Whether the actors stop afterwards. */
   readonly isFinal: boolean;
+  /** Whether the phase is part of a shard's move, which must not depend on real time in a simulation. */
+  readonly isMove?: boolean;
 }
 
 /** The part of the incarnation by which a drain pauses a timer or a stream. */
@@ -57,7 +59,7 @@ export class Finishing {
   /** The actors whose timers and streams pause no more. */
   readonly #unpaused: Set<Cell> = new Set();
   #standstillTimer: ClockTimer | undefined;
-  readonly #stopWatching: () => void;
+  readonly #stopWatching: (() => void) | undefined;
   #state: "waiting" | "confirming" | "ended" = "waiting";
 
   /** Begins the phase; returns undefined if no actor has work. */
@@ -67,7 +69,7 @@ export class Finishing {
 
   private constructor(scope: Scope) {
     this.scope = scope;
-    this.#stopWatching = watchFrozenTime(scope.runtime, () => this.end());
+    if (!scope.isMove) this.#stopWatching = watchFrozenTime(scope.runtime, () => this.end());
     const all = scope.runtime.finishings ??= new Map();
     all.set(scope.root, [...all.get(scope.root) ?? [], this]);
     for (const cell of cellsOf(scope)) {
@@ -120,7 +122,7 @@ export class Finishing {
   end(isFinished = false): void {
     if (this.#state === "ended") return;
     this.#state = "ended";
-    this.#stopWatching();
+    this.#stopWatching?.();
     this.#standstillTimer?.cancel();
     const { runtime, root, isFinal } = this.scope;
     const all = runtime.finishings!;

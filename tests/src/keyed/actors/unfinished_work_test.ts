@@ -1,0 +1,113 @@
+// An actor by key finishes its work before it moves or closes. In virtual time.
+
+import { assertEquals } from "@std/assert";
+import { ask, type ContextOf, LateReply, MethodActor, tell } from "../../../../mod.ts";
+import { entity } from "../../../../src/durable/mod.ts";
+import { type Fleet, type Member, testBoth, testWithoutStore } from "../../sharding/exclusive/fleet.ts";
+
+class Helper extends MethodActor {
+  async work({ ms, done }: { ms: number; done: () => Promise<unknown> }, ctx: ContextOf<Helper>): Promise<void> {
+    await ctx.sleep(ms);
+    await done();
+  }
+}
+
+class Cart extends MethodActor {
+  readonly items: string[];
+  constructor(items: string[] = []) {
+    super();
+    this.items = items;
+  }
+  add({ item }: { item: string }): void {
+    this.items.push(item);
+  }
+  read(): string[] {
+    return this.items;
+  }
+  async block({ ms }: { ms: number }, ctx: ContextOf<Cart>): Promise<void> {
+    await ctx.sleep(ms);
+  }
+  pipe({ ms }: { ms: number }, ctx: ContextOf<Cart>): void {
+    const add = () => ({ type: "add", item: "piped" }) as const;
+    ctx.pipeToSelf(ctx.sleep(ms), add, add);
+  }
+  delegate({ ms }: { ms: number }, ctx: ContextOf<Cart>): void {
+    const done = () => tell(ctx.address).add({ item: "delegated" });
+    tell(ctx.spawnChild(() => new Helper())).work({ ms, done });
+  }
+  quote({ ms }: { ms: number }, ctx: ContextOf<Cart>): LateReply<string> {
+    const reply = new LateReply<string>();
+    ctx.system.clock.schedule(ms, () => reply.resolve("late"));
+    return reply;
+  }
+}
+const Carts = entity<Cart>("cart");
+
+async function start(fleet: Fleet, name: string, stopTimeout?: number): Promise<Member> {
+  const member = await fleet.start(name);
+  const options = { handover: (cart: Cart) => cart.items, ...stopTimeout && { stopTimeout } };
+  member.entities.hostInMemory(Carts, (_key: string, items?: string[]) => new Cart(items), options);
+  return member;
+}
+
+/** Starts a cart with the item "x" on the node "old". */
+async function startOld(fleet: Fleet, stopTimeout?: number): Promise<Member> {
+  const old = await start(fleet, "old", stopTimeout);
+  await fleet.sim.run(ask(cartOf(old)).add({ item: "x" }));
+  return old;
+}
+
+function cartOf({ entities }: Member) {
+  return entities.at(Carts, "ada");
+}
+
+/** Replaces the node "old". Returns the cart's items on the next node. */
+async function move(fleet: Fleet, old: Member, stopTimeout?: number): Promise<string[]> {
+  const next = await start(fleet, "next", stopTimeout);
+  await fleet.stop(old);
+  return await fleet.sim.run(ask(cartOf(next)).read());
+}
+
+testBoth("a move waits for a piped promise, a child's tell and a late reply", async (fleet) => {
+  const old = await startOld(fleet);
+  await fleet.sim.run(ask(cartOf(old)).pipe({ ms: 1_000 }));
+  await fleet.sim.run(ask(cartOf(old)).delegate({ ms: 1_500 }));
+  const quote = ask(cartOf(old)).quote({ ms: 2_000 }).catch(String);
+  assertEquals(await move(fleet, old), ["x", "piped", "delegated"]);
+  assertEquals(await quote, "late");
+});
+
+testBoth("a move waits for the work that the last message of a long backlog starts", async (fleet) => {
+  const old = await startOld(fleet);
+  await fleet.sim.run(tell(cartOf(old)).block({ ms: 8_000 }));
+  await fleet.sim.run(tell(cartOf(old)).pipe({ ms: 2_000 }));
+  assertEquals(await move(fleet, old), ["x", "piped"]);
+});
+
+testBoth("a longer stopTimeout gives the work more time", async (fleet) => {
+  const old = await startOld(fleet, 30_000);
+  await fleet.sim.run(ask(cartOf(old)).pipe({ ms: 10_000 }));
+  assertEquals(await move(fleet, old, 30_000), ["x", "piped"]);
+});
+
+for (const [stopTimeout, timeout] of [[], [1_000], [Infinity], [undefined, 1_000]]) {
+  const limits = `stopTimeout ${stopTimeout}, close timeout ${timeout}`;
+  testBoth(`endless work costs neither the state nor a waiting ask (${limits})`, async (fleet) => {
+    const old = await startOld(fleet, stopTimeout);
+    await fleet.sim.run(ask(cartOf(old)).pipe({ ms: 3_600_000 }));
+    const next = await start(fleet, "next", stopTimeout);
+    const closed = old.entities.close(timeout === undefined ? {} : { timeout });
+    await fleet.sim.advance(100);
+    assertEquals(await fleet.sim.run(ask(cartOf(next)).read()), ["x"]);
+    await fleet.sim.run(closed, timeout);
+    assertEquals(fleet.logged("state-lost"), "");
+  });
+}
+
+testWithoutStore("the last host waits for a late reply when it closes", async (fleet) => {
+  const old = await startOld(fleet);
+  const quote = ask(cartOf(old)).quote({ ms: 2_000 }).catch(String);
+  await fleet.sim.advance(100);
+  await fleet.stop(old);
+  assertEquals(await quote, "late");
+});
