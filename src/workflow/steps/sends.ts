@@ -56,8 +56,8 @@ export class AttemptSends implements Mailboxes {
   readonly #sentCounts: Map<string, number>;
   /** Maps each idempotency record to its message's name (type, actor and count), which is stable across attempts. */
   readonly #nameByRecord: Map<string, string> = new Map();
-  /** The messages that did not change their actors. */
-  #reads: { readonly name: string; readonly id: IdempotencyRecordId }[] = [];
+  /** The messages that did not change their actors, including the rejected ones. */
+  #reads: { readonly name: string; readonly id: IdempotencyRecordId; readonly rejection: unknown }[] = [];
   /** In a retry: the content of each message, by its name. */
   #contents: Map<string, string> | undefined;
   #hasChangedAnActor = false;
@@ -181,21 +181,25 @@ export class AttemptSends implements Mailboxes {
 
   /**
    * Returns the attempt record to store after this attempt has failed, and, as `spent`, the idempotency records that no
-   * later attempt will use.
+   * later attempt will use. `thrown` is the rejection that has ended an undo.
    */
-  afterFailure(): { readonly tries: AttemptRecord; readonly spent: readonly IdempotencyRecordId[] } {
+  afterFailure(thrown?: unknown): { readonly tries: AttemptRecord; readonly spent: readonly IdempotencyRecordId[] } {
     const { sent = 0, renewals } = this.#sender.tries;
     const count = this.#nameByRecord.size;
+    const renew = (reads: readonly { readonly name: string }[]): AttemptRecord => ({
+      renewals: { ...renewals, ...Object.fromEntries(reads.map(({ name }) => [name, (renewals?.[name] ?? 0) + 1])) },
+    });
     // A read normally gets a new idempotency key, so that the next attempt sees fresh data. But if this attempt, or an
     // earlier one that sent more messages, may have changed an actor, the keys stay. The next attempt then gets the
-    // same replies to its reads, and repeats the same writes.
+    // same replies to its reads, and repeats the same writes. Only a rejection that the code did not catch has decided
+    // no write, so its message gets a new key. The old record stays until the task ends.
     if (this.#reads.length < count || count < sent) {
       const changes = [...new Set([...this.#sender.tries.changes ?? [], ...this.#stateChangingMessages])];
-      return { tries: { sent: Math.max(sent, count), changes }, spent: [] };
+      const uncaught = this.#reads.filter(({ rejection }) => thrown !== undefined && rejection === thrown);
+      return { tries: { sent: Math.max(sent, count), changes, ...uncaught.length > 0 && renew(uncaught) }, spent: [] };
     }
-    const renewed = Object.fromEntries(this.#reads.map(({ name }) => [name, (renewals?.[name] ?? 0) + 1]));
     return {
-      tries: { sent: undefined, renewals: { ...renewals, ...renewed } },
+      tries: { sent: undefined, ...renew(this.#reads) },
       spent: this.#reads.filter(({ name }) => !this.#sender.mayStillBeSent(name)).map(({ id }) => id),
     };
   }
@@ -233,7 +237,8 @@ export class AttemptSends implements Mailboxes {
     const id = { stream: entityId, id: origin.id };
     // A `save()` before the reply clears `#nameByRecord`, after which the message is no longer tracked.
     const trackedName = () => this.#nameByRecord.get(`${origin.id} ${entityId}`);
-    const read = () => trackedName() !== undefined && this.#reads.push({ name: trackedName()!, id });
+    const read = (rejection?: unknown) =>
+      trackedName() !== undefined && this.#reads.push({ name: trackedName()!, id, rejection });
     try {
       const delivery = new Delivery(content, { ...origin, marksReads: true });
       const { isRead, reply } = unwrapRead(await this.#routes.to(entityId).send(entityId, delivery, options));
@@ -245,7 +250,7 @@ export class AttemptSends implements Mailboxes {
       if (isRejection(error)) this.#recordReply(id);
       if (isKeyConflict(error)) {
         this.#failAttempt(conflictError(this.#sender.step, `"${content.type}" to /${entityId}`));
-      } else if (isRejection(error)) read();
+      } else if (isRejection(error)) read(error);
       this.#sender.mayGoUnhandled(error);
       throw error;
     }

@@ -10,6 +10,7 @@ import { queueInRootContext } from "../../base/platform/root_context.ts";
 import { trackAskError } from "../../actor/runtime/reporting/unhandled_asks.ts";
 import { ANY_ENTITY_ID } from "../../store/ended_steps.ts";
 import type { IdempotencyRecordId } from "../../store/turn.ts";
+import { isRejection } from "../../values/rejection.ts";
 import { CancelledError, HeldError, stackOf } from "../api/errors.ts";
 import { describeWithCauses } from "../../durable/repair/causes.ts";
 import type { Step } from "../code/pending.ts";
@@ -443,8 +444,22 @@ export class Task implements AttemptingTask, RetryingTask {
     this.hasUnstoredResult = hasEnded && !("error" in result && result.error instanceof HeldError);
 
     if (!("error" in result)) this.#dispatch({ type: "gotOutcome", outcome: result });
-    else if (result.error instanceof HeldError) this.#dispatch({ type: "brokeRule", error: result.error });
-    else await this.#storeFailure(result.error, attempt);
+    else if (result.error instanceof HeldError) {
+      // The cause of a rejected undo may be gone at its next attempt, which must therefore ask its actors again.
+      const isRejectedUndo = this.isUndo && isRejection(result.error.cause);
+      if (isRejectedUndo && attempt.sends !== undefined && this.#state.is === "flushing") {
+        const { tries, spent } = this.#renewSends(attempt, result.error.cause);
+        await this.storeRecord(tries, spent);
+      }
+      this.#dispatch({ type: "brokeRule", error: result.error });
+    } else await this.#storeFailure(result.error, attempt);
+  }
+
+  /** What to store about the messages of an attempt that has failed; see `AttemptSends.afterFailure`. */
+  #renewSends(attempt: StepAttempt, thrown?: unknown): { tries: AttemptRecord; spent: readonly IdempotencyRecordId[] } {
+    const { tries = {}, spent = [] } = attempt.sends?.afterFailure(thrown) ?? {};
+    for (const id of spent) this.#idempotencyRecords?.delete(keyOfRecord(id));
+    return { tries, spent };
   }
 
   async #run(attempt: StepAttempt): Promise<AttemptResult> {
@@ -508,8 +523,7 @@ export class Task implements AttemptingTask, RetryingTask {
     this.#dispatch({ type: "threw", backoff, now: this.#now });
     if (this.#state.is !== "failed") return;
     const { retryAt } = this.#state;
-    const { tries, spent = [] } = attempt.sends?.afterFailure() ?? {};
-    for (const id of spent) this.#idempotencyRecords?.delete(keyOfRecord(id));
+    const { tries, spent } = this.#renewSends(attempt);
     // An undo's parameter type does not always include `undefined`, so the error explains that case.
     const text = this.#undo?.hasNoResult && error instanceof TypeError
       ? `${describeWithCauses(error)}. The undo of "${this.step}" got undefined, because the step has no result`

@@ -2,7 +2,7 @@
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ask, MethodActor, Rejection, type UnobservedFailure } from "../../../../mod.ts";
-import { entity, type StepContext, type StepOptions } from "../../../../src/durable/mod.ts";
+import { DurableMethodActor, entity, type StepContext, type StepOptions } from "../../../../src/durable/mod.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { at, type Code, Counters, live, newWorld } from "../jobs.ts";
@@ -111,4 +111,50 @@ test("a retried step warns once if its identical messages cannot be told apart f
     assertEquals(await reportsOf(attempts), []);
     assertEquals(log.records.filter(({ message }) => message.includes('identical "add"')).length, warnings);
   }
+});
+
+class Shelf extends DurableMethodActor<{ isLocked: boolean; boxes: number }> {
+  unlock(): void {
+    this.state.isLocked = false;
+  }
+  put(): void {
+    if (this.state.isLocked) throw new Rejection("locked");
+    this.state.boxes++;
+  }
+  count(): number {
+    return this.state.boxes;
+  }
+}
+const Shelves = entity<Shelf>("shelf");
+const put = ({ at }: StepContext) => ask(at(Shelves, "a")).put();
+
+/** Retries a rejected undo before and after the shelf is unlocked. Returns the shelf's boxes and the counter's total. */
+async function retryUndo(undo: (ctx: StepContext) => Promise<unknown>, isRejectedAtEnd = false): Promise<number[]> {
+  const code: Code = async (_, { step }) => {
+    await step("take", () => {}, { undo: async (_, ctx) => void await undo(ctx) });
+    throw new Rejection("no");
+  };
+  return await live(code, async (job, clock, entities) => {
+    entities.host(Shelves, () => new Shelf({ isLocked: true, boxes: 0 }));
+    const shelf = ask(entities.at(Shelves, "a"));
+    await job.start(1);
+    for (const unlocks of [false, true]) {
+      await clock.advance(60_000);
+      assertEquals((await job.status()).kind, "held");
+      if (unlocks) await shelf.unlock();
+      await job.retry();
+    }
+    await clock.advance(60_000);
+    assertEquals((await job.status()).kind, isRejectedAtEnd ? "held" : "undone");
+    return [await shelf.count(), await entities.at(Counters, "a").send({ type: "read" })];
+  });
+}
+
+test("a retried undo repeats the call that an actor has rejected, and none that has taken effect", async () => {
+  assertEquals(await retryUndo(put), [1, 0]);
+  assertEquals(await retryUndo((ctx) => add(ctx).then(() => put(ctx))), [1, 1]);
+});
+
+test("a retried undo does not repeat a rejected call that it has replaced with another change", async () => {
+  assertEquals(await retryUndo((ctx) => put(ctx).catch(() => add(ctx)).then(refuse), true), [0, 1]);
 });
