@@ -14,7 +14,7 @@ import type { KeyedContext, KeyedRouter } from "../keyed/router.ts";
 import { InMemoryKind } from "../keyed/actors/in_memory_kind.ts";
 import type { LoadedActors } from "../keyed/actors/loaded_actors.ts";
 import { forOwnActors } from "../keyed/actors/retiring.ts";
-import type { Mailboxes, Operation, OperationRoutes } from "../keyed/routes.ts";
+import type { Mailboxes, Operation } from "../keyed/routes.ts";
 import { shardOf } from "../keyed/shard_of.ts";
 import { entityIdOf, keyOf, kindOf } from "../keyed/entity_id.ts";
 import { Balancer } from "./ownership/balancer.ts";
@@ -53,18 +53,6 @@ export interface ShardedContext extends KeyedContext {
   readonly showOwners: (read: () => Promise<readonly ShardOwners[]>) => Disposable;
 }
 
-/** What a {@linkcode ShardedRouter} provides to its ownership. */
-export interface RoutedSharding extends Sharding {
-  /** Routes messages to any actor, on any node. */
-  readonly routes: OperationRoutes;
-  /** Returns a kind, which is known here from then on. */
-  readonly kind: (name: string) => ShardedKind;
-  /** Whether this node is closing its entities or leaving the cluster. */
-  readonly isLeaving: () => boolean;
-  /** Stops sending and closes the entities, as when another process has taken the store over. */
-  readonly fail: (error: unknown) => void;
-}
-
 /** Chooses the ownership of a {@linkcode ShardedRouter}. */
 interface OwnershipChoice<O> {
   /** Nodes with and without a store are kept apart. */
@@ -72,7 +60,7 @@ interface OwnershipChoice<O> {
   /** The number of shards per kind. */
   readonly shards: number;
   readonly repairs?: Repairs;
-  readonly create: (sharding: RoutedSharding, balancer: Balancer) => O;
+  readonly create: (sharding: Sharding, balancer: Balancer) => O;
 }
 
 /** Locates and runs actors by key whose shards are spread over several nodes. */
@@ -128,7 +116,7 @@ export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRout
     this.#remoteAsks = new RemoteAsks(clock, context.workload ?? { refusedCalls: 0 });
     this.#repairs = repairs;
     this.#shardsPerKind = shards;
-    const sharding: RoutedSharding = {
+    const sharding: Sharding = {
       context,
       peers,
       shards,
@@ -273,7 +261,7 @@ export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRout
    * of `close()`, because it is handling those messages.
    */
   #watchNextOwners(): void {
-    if (this.ownership.isFailing) return;
+    if (this.ownership.lease?.isFailing) return;
     const nextOwners = this.#kinds.values().flatMap(({ own }) =>
       own.all.flatMap(({ forwardingTo }) => forwardingTo ?? [])
     );
@@ -314,8 +302,6 @@ export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRout
       takenCalls: this.#receivedCalls,
       ownership,
       moveWaits: this.#moveWaits,
-      trouble: () => ownership.trouble?.(),
-      hosted: () => ownership.hostFound?.(name),
       isDurable: () => this.#hosted.has(name) && !(this.#hosted.get(name) instanceof InMemoryKind),
       isShutOut: () => this.#isShutOut(name),
       claimBlockingReason: (index) => this.#balancer.exclusive.get(name)?.blockingReason(index),

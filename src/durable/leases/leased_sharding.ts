@@ -8,12 +8,12 @@ import type { Hosting } from "../shard/features.ts";
 import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import type { Balancer } from "../../sharding/ownership/balancer.ts";
-import type { RoutedSharding } from "../../sharding/sharded_router.ts";
+import type { Sharding } from "../../sharding/ownership/sharding.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { OutageGrace } from "./outage_grace.ts";
 
 /** A node's sharding, with the store, and the heartbeat and the outage grace period that protect its claims. */
-export interface LeasedSharding extends RoutedSharding {
+export interface LeasedSharding extends Sharding {
   readonly context: RouterContext;
   readonly hosted: ReadonlyMap<string, Hosting | InMemoryKind>;
   readonly balancer: Balancer;

@@ -124,7 +124,7 @@ export class Claims {
     emit({ kind: "shard-taken", entity: name, shard: index });
     if (hosting instanceof InMemoryKind) {
       const release = () => heartbeat.release(shard, claim);
-      return balancer.openInMemory(name, index, { holds, release, epoch: claim.epoch });
+      return balancer.exclusive.get(name)!.take(index, { holds, release, epoch: claim.epoch });
     }
     const followsRestart = heartbeat.followsRestart(claim);
     const claimed = { index, shard, claim, followsRestart, hasLeaseHeld: heartbeat.watchLease() };

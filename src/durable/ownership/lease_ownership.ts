@@ -42,6 +42,7 @@ export class LeaseOwnership implements Ownership, Suspending {
   readonly name = "store";
   readonly redirects: RedirectRules = LEASE_REDIRECTS;
   readonly claimWaitsFor = "the store or a shard's move";
+  readonly lease: Ownership["lease"];
   readonly sharding: LeasedSharding;
   readonly claims: Claims;
   readonly moves: PacedMoves;
@@ -61,6 +62,7 @@ export class LeaseOwnership implements Ownership, Suspending {
 
   constructor(sharding: LeasedSharding) {
     this.sharding = sharding;
+    this.lease = sharding.heartbeat;
     this.claims = new Claims({
       ...sharding,
       projections: this.projections,
@@ -71,23 +73,6 @@ export class LeaseOwnership implements Ownership, Suspending {
     this.#reconciler = new ShardReconciler(sharding);
     this.#fence = new ShardFence(sharding);
     this.#nonMembers = new NonMemberDetector(sharding);
-  }
-
-  get claimants(): ReadonlySet<string> {
-    return this.sharding.heartbeat.liveNodes;
-  }
-
-  get isFailing(): boolean {
-    return this.sharding.heartbeat.isFailing;
-  }
-
-  get isExpiring(): boolean {
-    return this.sharding.heartbeat.isLeaseExpiring;
-  }
-
-  /** In a store outage, a claim whose reply is lost would still raise the epoch, and so make the states outdated. */
-  get claimsOnOffer(): boolean {
-    return !this.isFailing;
   }
 
   /** The durable shards that run here. */
@@ -134,12 +119,9 @@ export class LeaseOwnership implements Ownership, Suspending {
     const { hosted, shards, balancer } = this.sharding;
     for (const name of names) {
       const hosting = hosted.get(name);
-      if (hosting instanceof InMemoryKind) {
-        balancer.claimAssigned(
-          name,
-          hosting.always.map((key) => shardOf(key, shards)),
-        );
-      }
+      if (!(hosting instanceof InMemoryKind)) continue;
+      const indexes = hosting.always.map((key) => shardOf(key, shards));
+      balancer.claimAssigned(name, indexes);
     }
   }
 

@@ -15,6 +15,7 @@ import type { Inbox } from "../../store/inbox.ts";
 import type { SharedStore } from "../../store/shared_store.ts";
 import type { KeyRange } from "../../keyed/key_range.ts";
 import type { Balancer } from "../../sharding/ownership/balancer.ts";
+import type { Sharding } from "../../sharding/ownership/sharding.ts";
 import { versionOf } from "./claims.ts";
 import { runningShard } from "./local_shards.ts";
 import { REPAIRS } from "./received_repairs.ts";
@@ -23,7 +24,7 @@ import { ShardedProjection } from "../projection/sharded_projection.ts";
 import type { EntityNode } from "../../sharding/protocol/peers.ts";
 import { createStandaloneNode } from "../leases/single_node.ts";
 import type { Relay } from "../relay.ts";
-import { type RoutedSharding, type ShardedContext, ShardedRouter } from "../../sharding/sharded_router.ts";
+import { type ShardedContext, ShardedRouter } from "../../sharding/sharded_router.ts";
 import { Heartbeat } from "../leases/heartbeat.ts";
 import { LeaseOwnership } from "./lease_ownership.ts";
 import { OutageGrace } from "../leases/outage_grace.ts";
@@ -48,8 +49,7 @@ export class LeasedRouter extends ShardedRouter<LeaseOwnership> implements Entit
   ): Promise<LeasedRouter> {
     node ??= await createStandaloneNode(store, takeOver);
     if (store.defect !== undefined) throw store.defect;
-    const create = (sharding: RoutedSharding, balancer: Balancer) =>
-      leaseOwnershipOf(context, store, sharding, balancer);
+    const create = (sharding: Sharding, balancer: Balancer) => leaseOwnershipOf(context, store, sharding, balancer);
     const router = new LeasedRouter(context, node, { isStored: true, shards: store.shards, repairs: REPAIRS, create });
     const { peers, heartbeat } = router.#sharding;
     try {
@@ -173,7 +173,7 @@ export class LeasedRouter extends ShardedRouter<LeaseOwnership> implements Entit
 function leaseOwnershipOf(
   context: LeasedContext,
   store: SharedStore,
-  sharding: RoutedSharding,
+  sharding: Sharding,
   balancer: Balancer,
 ): LeaseOwnership {
   const { system, clock, emit, relay } = context;

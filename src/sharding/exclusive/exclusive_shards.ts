@@ -197,7 +197,7 @@ export class ExclusiveShards {
   }
 
   async #open(index: number, lease: ShardLease, ownedShards: readonly OwnedShards[]): Promise<LocalShard> {
-    const { context, shards } = this.#options;
+    const { context, peers, shards } = this.#options;
     const { epoch } = lease;
     const period: OwnershipPeriod = new OwnershipPeriod({
       ...this.#options,
@@ -215,7 +215,9 @@ export class ExclusiveShards {
     // The placement may have changed during the poll. The balancer moves only open shards, so it has skipped this one.
     // Check again once the shard is open.
     this.#placedKind.own.take(index).then(() => this.#isMisplaced(index) && this.#giveUpShard(index));
-    return new InMemoryShard(context, this.#hostedKind, (key) => shardOf(key, shards) === index, lease, period);
+    const isHere = (key: string) => shardOf(key, shards) === index;
+    const hasHost = () => peers.hosts(this.#hostedKind.name).size > 0;
+    return new InMemoryShard(context, this.#hostedKind, isHere, { ...lease, hasHost }, period);
   }
 
   #respond(request: PeriodRequest): unknown {
@@ -261,8 +263,9 @@ export class ExclusiveShards {
     if (hasSuccessor) return false;
     if (this.#placedKind.own.get(index) !== undefined) return this.#reopenIfUnused(index);
     // Claim the shard now, because the sender may be in a `close()` that is past its deadline, and cannot wait for this
-    // node's next heartbeat.
-    if (this.#options.ownership.claimsOnOffer) {
+    // node's next heartbeat. Do not claim during a store outage: a claim whose reply is lost would still raise the
+    // epoch, and so make the states outdated.
+    if (this.#options.ownership.lease?.isFailing === false) {
       this.#placedKind.own.take(index).catch(ignore("The next question retries"));
     }
     return true;

@@ -106,7 +106,7 @@ export class OwnershipPeriod {
     const closed = new ClosedPeriod({ context, locks: this.actors.locks, states: this.#states, epoch });
     this.#closedPeriod = closed;
     // Skip the grace period if the lease is expiring, because other nodes may then start the next actors.
-    const skipsGrace = this.actors.isHurried = ownership.isExpiring;
+    const skipsGrace = this.actors.isHurried = ownership.lease?.isLeaseExpiring ?? false;
     const graceMs = skipsGrace ? 0 : Math.min(this.actors.drainGraceMs, context.deadline.leftMs ?? Infinity);
     const stopped = this.actors.close(context, graceMs);
     this.actors.resume();
@@ -129,14 +129,14 @@ export class OwnershipPeriod {
    * since waiting for a whole shard stalls actors that ask each other.
    */
   async releasable(): Promise<void> {
-    const { peers, ownership, epoch, hosting, members } = this.#options;
-    if (epoch === undefined || this.actors.locks.ids().length === 0) return;
+    const { peers, ownership: { lease }, hosting, members } = this.#options;
+    if (lease === undefined || this.actors.locks.ids().length === 0) return;
     const { drained } = this.#closedPeriod!;
     const poll = await Promise.race([drained, members.pollOwnership()]);
     const others = [...peers.hosts(hosting.name).keys()].filter((node) => node !== peers.self);
     const mayReleaseEarly = poll?.kind === "complete" && others.length > 0 &&
       others.every((node) => poll.hosts.has(node)) &&
-      ownership.claimants.isSubsetOf(new Set([peers.self, ...members.liveMembers]));
+      lease.liveNodes.isSubsetOf(new Set([peers.self, ...members.liveMembers]));
     if (!mayReleaseEarly) await drained;
   }
 

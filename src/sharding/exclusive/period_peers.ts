@@ -65,7 +65,7 @@ export class PeriodPeers {
     this.#respond = respond;
     this.#kind = kind;
     const drainedAt = options.context.clock.now() + DRAIN_MAX_MS;
-    this.#olderNodes = { ids: new Set(options.ownership.claimants), drainedAt };
+    this.#olderNodes = { ids: new Set(options.ownership.lease?.liveNodes), drainedAt };
     options.peers.terms?.topics.set(this.#topic, respond);
   }
 
@@ -193,7 +193,7 @@ export class PeriodPeers {
   #foreignNode(): string | undefined {
     const { context: { clock }, peers, ownership } = this.#options;
     if (clock.now() >= this.#olderNodes.drainedAt) return undefined;
-    return ownership.claimants.values().find((id) => !peers.isMember(id) && this.#olderNodes.ids.has(id));
+    return ownership.lease?.liveNodes.values().find((id) => !peers.isMember(id) && this.#olderNodes.ids.has(id));
   }
 
   /** Asks `nodes` which shards they own, and returns the replies once no missing one is worth waiting for. */

@@ -10,9 +10,8 @@ import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { ExclusiveActors } from "../../keyed/actors/exclusive_actors.ts";
 import { retire } from "../../keyed/actors/retiring.ts";
 import { ExclusiveShards } from "../exclusive/exclusive_shards.ts";
-import { InMemoryShard, type ShardLease } from "../in_memory/in_memory_shard.ts";
+import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import { BACKGROUND_MOVES_MAX } from "../limits.ts";
-import type { LocalShard, OwnedElsewhere } from "../placement/own_shards.ts";
 import type { Ownership } from "./ownership.ts";
 import type { Sharding } from "./sharding.ts";
 import { ShardMoves } from "./shard_moves.ts";
@@ -64,11 +63,6 @@ export class Balancer<O extends Ownership = Ownership> {
   hostExclusive(kind: InMemoryKind): void {
     const options = { ...this.#options, ownership: this.ownership };
     this.exclusive.set(kind.name, new ExclusiveShards(options, kind, (index) => this.giveUp(kind.name, index)));
-  }
-
-  /** Opens a claimed shard of an in-memory kind. */
-  openInMemory(name: string, index: number, lease: ShardLease): Promise<LocalShard | OwnedElsewhere> {
-    return this.exclusive.get(name)!.take(index, { ...lease, hasHost: () => this.#options.peers.hosts(name).size > 0 });
   }
 
   /** Claims those of some shards of an in-memory kind that are assigned to this node, without waiting for a message. */

@@ -26,10 +26,6 @@ export class GossipOwnership implements Ownership {
   readonly name = "memory";
   readonly redirects: RedirectRules = GOSSIP_REDIRECTS;
   readonly claimWaitsFor = "a shard's move";
-  readonly claimants: ReadonlySet<string> = new Set();
-  readonly isFailing = false;
-  readonly isExpiring = false;
-  readonly claimsOnOffer = false;
   readonly #sharding: Sharding;
   readonly #balancer: Balancer;
 
@@ -43,7 +39,7 @@ export class GossipOwnership implements Ownership {
   }
 
   async claim(name: string, index: number): Promise<LocalShard | OwnedElsewhere> {
-    return await this.#balancer.openInMemory(name, index, LEASE);
+    return await this.#balancer.exclusive.get(name)!.take(index, LEASE);
   }
 
   reserved(kind: PlacedKind): Iterable<number> {

@@ -29,6 +29,16 @@ export interface RedirectRules {
   readonly outlivesHosts: boolean;
 }
 
+/** What a node knows about the lease on which its claims depend. */
+interface NodeLease {
+  /** The nodes that may hold claims, even if they are not members. */
+  readonly liveNodes: ReadonlySet<string>;
+  /** Whether claims and releases fail now. */
+  readonly isFailing: boolean;
+  /** Whether other nodes may soon take this node's shards without asking it. */
+  readonly isLeaseExpiring: boolean;
+}
+
 /** The shards that have ever been claimed, each with its present owner. */
 export type ClaimedShards = ReadonlyMap<number, string | undefined>;
 
@@ -59,14 +69,8 @@ export interface Ownership {
   readonly redirects: RedirectRules;
   /** What a claim may have to wait for, as a phrase for error messages. */
   readonly claimWaitsFor: string;
-  /** The nodes that may hold claims, even if they are not members. */
-  readonly claimants: ReadonlySet<string>;
-  /** Whether claims and releases fail now. */
-  readonly isFailing: boolean;
-  /** Whether other nodes may soon take this node's shards without asking it. */
-  readonly isExpiring: boolean;
-  /** Whether a shard should be claimed as soon as its last owner offers its states. */
-  readonly claimsOnOffer: boolean;
+  /** This node's lease, if its claims depend on one. */
+  readonly lease?: NodeLease | undefined;
 
   /** Whether a node that offers a kind can own shards. */
   admits(node: string): boolean;

@@ -4,6 +4,7 @@
  */
 
 import type { KeyedContext } from "../../keyed/router.ts";
+import type { OperationRoutes } from "../../keyed/routes.ts";
 import type { Peers } from "../protocol/peers.ts";
 import type { ShardedKind } from "../routing/sharded_kind.ts";
 
@@ -17,4 +18,12 @@ export interface Sharding {
   readonly kinds: ReadonlyMap<string, ShardedKind>;
   /** The kinds that this node hosts, by name. */
   readonly hosted: ReadonlyMap<string, { readonly name: string }>;
+  /** Routes messages to any actor, on any node. */
+  readonly routes: OperationRoutes;
+  /** Returns a kind, which is known here from then on. */
+  readonly kind: (name: string) => ShardedKind;
+  /** Whether this node is closing its entities or leaving the cluster. */
+  readonly isLeaving: () => boolean;
+  /** Stops sending and closes the entities, as when another process has taken the store over. */
+  readonly fail: (error: unknown) => void;
 }

@@ -18,6 +18,7 @@ import { TRY_SEND_BUFFER_MS } from "../../keyed/limits.ts";
 import { type ReportLoss, returnedAskErrors } from "../../keyed/actors/loaded_actors.ts";
 import { STUCK_MS } from "../../keyed/actors/stuck_waits.ts";
 import type { LossReason } from "./lost_tells.ts";
+import type { Ownership } from "../ownership/ownership.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 import type { PeerResponse } from "../protocol/peer_response.ts";
 import type { CallNumber, PeerRequest, Peers } from "../protocol/peers.ts";
@@ -33,9 +34,8 @@ export interface OutgoingHost {
   readonly clock: Clock;
   readonly peers: Peers;
   readonly remoteAsks: RemoteAsks;
-  readonly repairs?: Repairs | undefined;
-  /** See `Ownership.trouble`. */
-  trouble(): Error | undefined;
+  readonly ownership: Ownership;
+  readonly repairs: Repairs | undefined;
   /** Why an actor cannot be reached now, if known. */
   blockingReason(entityId: string): unknown;
   /**
@@ -142,7 +142,7 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
           request: this.#withCallNumber(request, bounces),
           askOptions,
         })
-        : await runOnLocalShard(to, request, askOptions, this.#host);
+        : await runOnLocalShard(to, request, askOptions, this.#host.repairs, this.#host.clock);
       if (value instanceof Undelivered) {
         this.#undeliveredReason = value.reason;
         // Treat the retry as a repeat: a repair may have taken effect before it bounced, if its shard closed midway.
@@ -281,7 +281,7 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
    * the sender gets that earlier error, because "not-delivered" would be false.
    */
   #fail(error: unknown, blockingReason?: unknown): void {
-    if (this.#isOwnTimeout(error)) appendTimeoutCause(error, this.#host.trouble() ?? blockingReason);
+    if (this.#isOwnTimeout(error)) appendTimeoutCause(error, this.#host.ownership.trouble?.() ?? blockingReason);
     const isUndelivered = error instanceof MessageError && error.outcome === "not-delivered";
     this.#reject(isUndelivered && !this.#task.isTell ? this.#ownerLostError ?? error : error);
   }
@@ -310,7 +310,8 @@ export class OutgoingMessage implements Outgoing<ShardLocation> {
     if (this.#ownerLostError !== undefined) return this.#host.logLoss(this.#task, "abandoned", this.#ownerLostError);
     this.#reportLoss?.(reason);
     if (reason !== "timeout") return this.#host.logLoss(this.#task, reason, this.#signal?.reason);
-    this.#host.logLoss(this.#task, reason, this.#host.trouble() ?? this.#host.blockingReason(this.#task.entityId));
+    const cause = this.#host.ownership.trouble?.() ?? this.#host.blockingReason(this.#task.entityId);
+    this.#host.logLoss(this.#task, reason, cause);
   }
 
   #end(): void {

@@ -14,38 +14,30 @@ import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import { asJsonResponse } from "./json_callers.ts";
 import { isOwnedElsewhere, type LocalShard, type OwnedElsewhere, type OwnShards } from "../placement/own_shards.ts";
 import { type PeerResponse, responseOf } from "../protocol/peer_response.ts";
-import { allowsLiveReply, type Repairs, runOnLocalShard, type ShardTask, Undelivered } from "./shard_task.ts";
-import { hasCallNumber, type ReceivedCalls } from "./received_calls.ts";
+import { allowsLiveReply, runOnLocalShard, type ShardTask, Undelivered } from "./shard_task.ts";
+import { hasCallNumber } from "./received_calls.ts";
+import type { ShardedKindOptions } from "./sharded_kind.ts";
 
 /** Claims a shard that another node has asked for, or returns the node to redirect the request to. */
 type TakeOrRedirect = (index: number) => Promise<LocalShard | OwnedElsewhere>;
 
-/** What recognizes the requests that a sender repeats. */
-interface Repeats {
-  readonly takenCalls: ReceivedCalls;
-  readonly repairs?: Repairs | undefined;
-}
-
 /** Runs requests on this node's shards, and redirects ("bounces") those for other shards, preserving their order. */
 export class ShardRequestReceiver {
-  readonly #self: string;
+  readonly #options: ShardedKindOptions;
   readonly #ownShards: OwnShards;
   readonly #takeOrRedirect: TakeOrRedirect;
-  readonly #receivedCalls: ReceivedCalls;
-  readonly #runWith: Pick<Repeats, "repairs">;
   /** How many messages this node has returned to their senders undelivered, by shard. */
   readonly #bounceCounts: Map<number, number> = new Map();
 
-  constructor(self: string, own: OwnShards, takeOrRedirect: TakeOrRedirect, { takenCalls, repairs }: Repeats) {
-    this.#receivedCalls = takenCalls;
-    this.#runWith = { repairs };
-    this.#self = self;
+  constructor(options: ShardedKindOptions, own: OwnShards, takeOrRedirect: TakeOrRedirect) {
+    this.#options = options;
     this.#ownShards = own;
     this.#takeOrRedirect = takeOrRedirect;
   }
 
   /** Runs another node's request on a local shard, or redirects it if the shard is not here. */
   async receive(index: number, request: ShardTask["request"], call: IncomingCall): Promise<PeerResponse> {
+    const { peers, takenCalls, repairs } = this.#options;
     const earlier = this.#pendingForwarding(index, request);
     if (earlier !== undefined) await earlier;
     const shard = await this.#takeOrRedirect(index);
@@ -56,21 +48,21 @@ export class ShardRequestReceiver {
     const bounces = this.#bounceCounts.get(index) ?? 0;
     if (isOwnedElsewhere(shard)) return this.#bounce(index, shard.owner);
     // The sender's bounce count is stale, so one of its earlier messages may have bounced. Do not overtake it.
-    if ((request.bounces ?? bounces) !== bounces) return movedTo(this.#self);
-    if (this.#pendingForwarding(index, request) !== undefined) return this.#bounce(index, this.#self);
+    if ((request.bounces ?? bounces) !== bounces) return movedTo(peers.self);
+    if (this.#pendingForwarding(index, request) !== undefined) return this.#bounce(index, peers.self);
     if (shard instanceof InMemoryShard && hasCallNumber(request)) {
-      return await this.#receivedCalls.respond(
+      return await takenCalls.respond(
         request,
         call,
         (options) =>
-          runOnLocalShard(shard, request, options, this.#runWith).then(
+          runOnLocalShard(shard, request, options, repairs).then(
             (value) => this.#responseOf(index, shard, request, value),
             (error) => errorResponseOf(shard, request, error),
           ),
       );
     }
     try {
-      return this.#responseOf(index, shard, request, await runOnLocalShard(shard, request, call, this.#runWith));
+      return this.#responseOf(index, shard, request, await runOnLocalShard(shard, request, call, repairs));
     } catch (error) {
       return errorResponseOf(shard, request, error);
     }

@@ -125,7 +125,8 @@ export function runOnLocalShard(
   shard: LocalShard,
   request: ShardTask["request"],
   options: RunOptions,
-  { clock, repairs }: { readonly clock?: Clock; readonly repairs?: Repairs | undefined },
+  repairs: Repairs | undefined,
+  clock?: Clock,
 ): Promise<unknown> {
   if (request.type === "operate") options.accepted?.();
   return repairs === undefined ? runNow(shard, request, options) : repairs.run(shard, request, options, clock);

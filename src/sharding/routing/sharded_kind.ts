@@ -54,7 +54,6 @@ import {
   OwnShards,
   type TakeOptions,
 } from "../placement/own_shards.ts";
-import type { Ownership } from "../ownership/ownership.ts";
 import type { PlacedKind } from "../placement/placed_kind.ts";
 import { assignByVersion } from "../placement/placement.ts";
 import { ShardRequestReceiver } from "./receiver.ts";
@@ -63,19 +62,16 @@ import { messageTaskOf, operationTaskOf, sendResultOfError, type ShardTask } fro
 import type { ReceivedCalls } from "./received_calls.ts";
 
 export interface ShardedKindOptions
-  extends Pick<OutgoingHost, "clock" | "peers" | "remoteAsks" | "repairs" | "trouble"> {
+  extends Pick<OutgoingHost, "clock" | "peers" | "remoteAsks" | "ownership" | "repairs"> {
   readonly name: string;
   /** The number of shards of the kind. */
   readonly shards: number;
   /** The default timeout of an ask. */
   readonly askTimeoutMs: number;
-  readonly ownership: Pick<Ownership, "redirects" | "claimWaitsFor">;
   readonly moveWaits: MoveWaits;
   readonly takenCalls: ReceivedCalls;
   readonly emit: (event: DurableEvent) => void;
   readonly reports: Reports;
-  /** Called when the number of nodes that host the kind rises from zero. */
-  readonly hosted: () => void;
   /** Whether this node is closing, and runs the kind only for its own actors. */
   readonly isShutOut: () => boolean;
   /** Whether this node knows the kind to be durable, because it hosts it. */
@@ -143,12 +139,7 @@ export class ShardedKind implements Mailboxes, PlacedKind {
       settled: (index, elsewhere) => this.#handleOwnerChange(index, elsewhere),
       unblocked: (index) => this.#wake(index),
     });
-    this.receiver = new ShardRequestReceiver(
-      options.peers.self,
-      this.own,
-      this.#takeOrRedirect.bind(this),
-      options,
-    );
+    this.receiver = new ShardRequestReceiver(options, this.own, this.#takeOrRedirect.bind(this));
     this.#locator = new ShardLocator(options, {
       own: this.own,
       outgoingHost: this.#outgoingHost,
@@ -174,8 +165,8 @@ export class ShardedKind implements Mailboxes, PlacedKind {
     const isSame = hosts.size === this.#hosts.size &&
       [...hosts].every(([node, version]) => this.#hosts.get(node) === version);
     if (!isSame) {
-      const { name, clock, hosted } = this.#options;
-      if (this.#hosts.size === 0) hosted();
+      const { name, clock, ownership } = this.#options;
+      if (this.#hosts.size === 0) ownership.hostFound?.(name);
       for (const [node, version] of this.#hosts) {
         if (hosts.get(node) !== version) this.#claimedSinceHostJoined.delete(node);
       }
@@ -297,7 +288,7 @@ export class ShardedKind implements Mailboxes, PlacedKind {
   }
 
   obstacleTo(entityId: string): unknown {
-    return this.#options.trouble() ?? this.blockingReason(entityId);
+    return this.#options.ownership.trouble?.() ?? this.blockingReason(entityId);
   }
 
   /** Runs a workflow operation on the shard's owner. */

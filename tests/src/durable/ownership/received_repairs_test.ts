@@ -20,10 +20,7 @@ function scriptedShard() {
     },
   };
   const run = (request: object, options = {}) =>
-    runOnLocalShard(shard as never, { type: "operate", stream: "job/1", ...request } as never, options, {
-      clock,
-      repairs: REPAIRS,
-    });
+    runOnLocalShard(shard as never, { type: "operate", stream: "job/1", ...request } as never, options, REPAIRS, clock);
   return {
     ...{ clock, begun, run, shard },
     names: () => begun.map(({ name }) => name),

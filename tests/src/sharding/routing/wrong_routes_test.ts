@@ -21,7 +21,6 @@ function openKind({ self, hasStore }: { readonly self: string; readonly hasStore
   const kind = new ShardedKind({
     ...{ name: "room", shards: 1, clock, peers: { self, ask } },
     ownership: { redirects: hasStore ? LEASE_REDIRECTS : GOSSIP_REDIRECTS },
-    hosted: () => {},
   } as unknown as ShardedKindOptions);
   kind.setHosts(HOSTS);
   return { kind, clock };
