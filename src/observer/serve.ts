@@ -93,7 +93,8 @@ function subjectOf(observed: Entities | ActorSystem): Subject {
   }
   const internals = internalsOf(observed);
   if (internals !== undefined) return { system: observed.system, node: observed.node, onClose: internals.onClose };
-  throw new TypeError("Cannot serve the observer: pass the result of await Entities.open(), or an ActorSystem");
+  const remedy = 'pass an ActorSystem, or the result of await Entities.open() of "@cinema/cinema/durable"';
+  throw new TypeError(`Cannot serve the observer: ${remedy}`);
 }
 
 async function listen(page: Observer, port: number): Promise<{ readonly url: string; close(): Promise<void> }> {

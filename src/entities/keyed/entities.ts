@@ -10,7 +10,7 @@ import type { AnyMessage } from "../../actor/message.ts";
 import { ActorSystem } from "../../actor/system.ts";
 import { refuseUnknown } from "../../base/options/check_options.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
-import { checkKey, type Entity, type Kind } from "../../keyed/kind.ts";
+import { checkKey, type Entity, isWorkflow, type Kind } from "../../keyed/kind.ts";
 import { type AtOptions, EntityAddress, type EntityRef, REQUEST_HASH } from "../../keyed/entity_ref.ts";
 import type { InMemoryOptions, Movable } from "../../keyed/actors/in_memory_kind.ts";
 import type { RunningKey } from "../../keyed/router.ts";
@@ -222,6 +222,7 @@ export class Entities implements AsyncDisposable {
    * @throws {TypeError | RangeError} Unless the key is a well-formed string of at most 1,000 characters without `\0`.
    */
   at<M extends AnyMessage>(kind: Entity<M>, key: string, options?: AtOptions): EntityRef<M> {
+    if (isWorkflow(kind)) throw new TypeError(`Cannot reach the workflow "${kind.name}": use ${DURABLE_ENTITIES}`);
     this.checkAt(kind, options);
     const hash = (options as { readonly [REQUEST_HASH]?: string } | undefined)?.[REQUEST_HASH];
     return EntityAddress.of(this.#routes.actors, entityIdOf(kind.name, checkKey(key)), options?.idempotencyKey, hash);

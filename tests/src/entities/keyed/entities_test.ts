@@ -2,9 +2,11 @@
 
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { ActorSystem, ask, MailboxClosedError, MethodActor, SystemClosedError } from "../../../../mod.ts";
-import { Entities as DurableEntities, MemoryStore } from "../../../../src/durable/mod.ts";
+import { Entities as DurableEntities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { Entities, entity } from "../../../../src/entities/keyed/mod.ts";
 import { feedsOf } from "../../../../src/entities/spi.ts";
+import { serveObserver } from "../../../../src/observer/mod.ts";
+import { gateway } from "../../../../src/web/mod.ts";
 import { Cluster } from "../../../support/cluster_nodes.ts";
 
 class Cart extends MethodActor {
@@ -49,6 +51,14 @@ Deno.test("open() names the other entry point if it gets a path or a store", asy
   for (const args of [["app.db"], [undefined], [system, { store }]]) {
     await assertRejects(() => Entities.open(...args as [never]), TypeError, "@cinema/cinema/durable");
   }
+});
+
+Deno.test("a workflow, a gateway and the observer name the other entry point", async () => {
+  await using entities = await Entities.open();
+  const other = "@cinema/cinema/durable";
+  assertThrows(() => entities.at(workflow("order") as never, "17"), TypeError, other);
+  assertThrows(() => gateway(entities as never, {} as never), TypeError, other);
+  await assertRejects(() => serveObserver(entities as never), TypeError, other);
 });
 
 Deno.test("nodes of both entry points share a kind, and a live query of a keyed node's actor says what to import", async () => {
