@@ -229,8 +229,7 @@ export class EntitiesCore extends KeyedCore implements EngineHost {
 
   /** Hosts the built-in kind that stores workflow output, if this process hosts `kind`. */
   needOutputs(kind: string): void {
-    const hosting = this.hosted.get(kind);
-    if (hosting !== undefined) this.builtIns.need(engineOf(hosting).BUILT_INS[OUTPUT_KIND]!);
+    if (this.hosted.has(kind)) this.builtIns.need(OUTPUT_KIND);
   }
 
   /** Hosts the built-in kind that runs schedules. Throws if `kind` cannot be scheduled. */
@@ -240,7 +239,7 @@ export class EntitiesCore extends KeyedCore implements EngineHost {
       throw new TypeError(`Cannot schedule "${kind.name}": a schedule needs a kind of workflow, and a store`);
     }
     if (!this.reaches(kind.name)) throw new TypeError(`Cannot schedule "${kind.name}": host it first`);
-    this.builtIns.need(engineOf(kind).BUILT_INS[SCHEDULE_KIND]!);
+    this.builtIns.need(SCHEDULE_KIND);
   }
 
   protected override async *keysIn(kind: string, range: KeyRange): AsyncIterableIterator<string> {

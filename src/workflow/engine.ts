@@ -62,7 +62,7 @@ export function prepareKind(host: EngineHost, kind: Kind, first: unknown, second
   const hosting = new HostedWorkflowKind(name, code as never, options, host.workflowProcess);
   const { limits } = hosting.admission;
   if (limits !== undefined) {
-    host.builtIns.need(QUEUES);
+    host.builtIns.need(QUEUES.name);
     configureQueue(host.home, name, limits);
   }
   if (host.isClustered && hosting.codes.mayLoseRank) warnOfUnorderedVersions(name);

@@ -62,19 +62,16 @@ export class BuiltIns {
   }
 
   /**
-   * Hosts a kind, unless it is already hosted.
+   * Hosts a built-in kind, unless it is already hosted. That takes a moment if its code has to be loaded first.
    *
    * @throws {TypeError} If the program has a kind of that name.
    */
-  need(kind: BuiltIn): void {
-    if (this.#hosted.has(kind.name)) return;
-    if (this.#isNameInUse(kind.name)) {
-      throw new TypeError(
-        `Cannot host the built-in kind "${kind.name}": your program uses that name; rename your kind`,
-      );
+  need(name: string): void {
+    if (this.#hosted.has(name)) return;
+    if (this.#isNameInUse(name)) {
+      throw new TypeError(`Cannot host the built-in kind "${name}": your program uses that name; rename your kind`);
     }
-    this.#host(kind);
-    this.#hosted.add(kind.name);
+    this.found(name);
   }
 
   /**
@@ -83,11 +80,14 @@ export class BuiltIns {
    */
   found(name: string): Promise<void> | undefined {
     const kind = this.#isNameInUse(name) ? undefined : this.#all.get(name)?.();
-    if (!(kind instanceof Promise)) return void (kind && this.need(kind));
-    const hosted = kind.then(() => this.found(name));
-    hosted.catch((error) =>
-      warn("entities.warning", name, `Cannot load the built-in kind "${name}": ${textOf(error)}`)
-    );
-    return hosted;
+    if (kind === undefined) return undefined;
+    if (kind instanceof Promise) {
+      const hosted = kind.then(() => this.found(name));
+      hosted.catch((error) => warn("entities.warning", name, `Cannot load the kind "${name}": ${textOf(error)}`));
+      return hosted;
+    }
+    this.#host(kind);
+    this.#hosted.add(name);
+    return undefined;
   }
 }

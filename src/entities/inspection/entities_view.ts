@@ -179,8 +179,8 @@ export class EntitiesView implements DurableView {
 
   schedule(kind: Kind, name: string): Schedule<unknown> {
     this.#core.checkOpen("reach a schedule");
-    const { BUILT_INS, scheduleRef } = engineOf(kind);
-    this.#core.builtIns.need(BUILT_INS[SCHEDULE_KIND]!);
+    const { scheduleRef } = engineOf(kind);
+    this.#core.builtIns.need(SCHEDULE_KIND);
     return scheduleRef(this.request ?? this.#core.home, kind.name, name, () => this.#core.home.now());
   }
 

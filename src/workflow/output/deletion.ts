@@ -16,7 +16,7 @@ import { OUTPUTS } from "./actor.ts";
  */
 export async function awaitOutputDeleted(shard: Shard, workflow: string): Promise<void> {
   const { builtIns, deliveries: { tells }, clock } = shard;
-  builtIns.need(OUTPUTS);
+  builtIns.need(OUTPUTS.name);
   const output = entityIdOf(OUTPUTS.name, workflow);
   const time = shard.now() + 1;
   const handled = async (): Promise<void> => {

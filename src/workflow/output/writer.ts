@@ -164,7 +164,7 @@ export class OutputWriter {
 
   async #takeToken(): Promise<WriteToken> {
     const { shard, sendToJournal } = this.#host;
-    shard.builtIns.need(OUTPUTS);
+    shard.builtIns.need(OUTPUTS.name);
     const marked = this.#owner.mark();
     const token = await sendToJournal({ type: "issueToken" }) as WriteToken | undefined;
     await marked;

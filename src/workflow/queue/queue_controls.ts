@@ -113,7 +113,7 @@ export class QueueControls {
    * because workflows may still wait in the queue.
    */
   #mayLiftRestrictions(kind: string): boolean {
-    if (this.#isHostedWithoutQueue(kind)) this.#core.builtIns.need(QUEUES);
+    if (this.#isHostedWithoutQueue(kind)) this.#core.builtIns.need(QUEUES.name);
     return this.#mayHaveQueue(kind);
   }
 

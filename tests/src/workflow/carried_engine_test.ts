@@ -4,6 +4,9 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import { ActorSystem } from "../../../mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
+import { EntitiesCore } from "../../../src/entities/core.ts";
+import { SCHEDULE_KIND } from "../../../src/store/turn.ts";
+import { Cluster } from "../../support/cluster_nodes.ts";
 import { workflowEngine } from "../../../src/workflow/carried_engine.ts";
 
 class Idle extends DurableMethodActor<object> {
@@ -49,4 +52,15 @@ Deno.test("a kind of another copy of the library is refused until this copy has 
     entities.host(Orders);
     entities.host(foreign);
   });
+});
+
+Deno.test("a replica that hosts no workflow runs the schedules that another copy of the library asks for", async () => {
+  await using cluster = new Cluster();
+  const [node] = await cluster.start("web");
+  const core = await cluster.run(EntitiesCore.open(cluster.system, { store: new MemoryStore(), node }));
+  workflowEngine.loaded = undefined;
+  const foreign = { name: "invoice", "~workflow": true };
+  core.needSchedules(foreign);
+  await cluster.until(() => core.builtIns.has(SCHEDULE_KIND));
+  await cluster.run(core.close({ timeoutMs: 0 }));
 });
