@@ -1,6 +1,7 @@
 /**
  * Checks that a program pays only for the layers that it uses. Each program in `bundled/` is bundled with code
- * splitting, and must then print 2. Its size is that of the files which it has loaded, minified and gzipped.
+ * splitting, and must then print 2. Its size is that of the files which it has loaded, minified and gzipped. It must
+ * also run as one file, in which a bundler initializes the lazily loaded modules differently.
  *
  * @module
  */
@@ -25,9 +26,9 @@ async function gzippedSize(code: string): Promise<number> {
   return (await new Response(gzipped).bytes()).length;
 }
 
-async function loadedBytes(program: string, folder: string): Promise<number> {
+async function loadedBytes(program: string, folder: string, flags: string[]): Promise<number> {
   const source = fileURLToPath(import.meta.resolve(`./bundled/${program}.ts`));
-  await deno(["bundle", "--quiet", "--minify", "--code-splitting", `--outdir=${folder}`, source]);
+  await deno(["bundle", "--quiet", "--minify", ...flags, `--outdir=${folder}`, source]);
   for await (const { name } of Deno.readDir(folder)) {
     const code = await Deno.readTextFile(`${folder}/${name}`);
     await Deno.writeTextFile(`${folder}/${name}`, `console.log("${MARK}${await gzippedSize(code)}");${code}`);
@@ -42,7 +43,8 @@ async function loadedBytes(program: string, folder: string): Promise<number> {
 for (const [program, limit] of Object.entries(KB_MAX)) {
   const folder = await Deno.makeTempDir();
   try {
-    const size = Math.ceil(await loadedBytes(program, folder) / 1_024);
+    await loadedBytes(program, `${folder}/whole`, []);
+    const size = Math.ceil(await loadedBytes(program, `${folder}/split`, ["--code-splitting"]) / 1_024);
     console.log(`${program}.ts loads ${size} KB; the limit is ${limit}`);
     if (size > limit) Deno.exitCode = 1;
   } finally {

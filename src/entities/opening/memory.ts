@@ -5,4 +5,4 @@
 
 export { MemoryStore } from "../../store/memory/store.ts";
 // See `leases.ts`.
-export { Entities } from "../mod.ts";
+export { Entities } from "../entities.ts";

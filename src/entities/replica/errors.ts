@@ -5,10 +5,12 @@
 
 import { isLoopback, parseAddress } from "../../../remote/spi.ts";
 import type { Leaseholder } from "../../store/postgres/replica_table.ts";
-// From the entry, to save chunks; see `../opening/leases.ts`.
-import { StoreError } from "../mod.ts";
+import { StoreError } from "../../keyed/errors.ts";
 import { textOf } from "../../actor/spi.ts";
 import { BUSY_GIVE_UP_MS, needTunnel } from "../../../cluster/node/replica_names.ts";
+
+// See `../opening/leases.ts`.
+export { Entities } from "../entities.ts";
 
 const ONE_PROCESS = "Where instances cannot connect to each other, as on Cloud Run, stop the running one and use one " +
   "process with Entities.open(system, { store }): a new instance then replaces the old one";
