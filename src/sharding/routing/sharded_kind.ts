@@ -22,6 +22,7 @@
  * @module
  */
 
+import type { Cell } from "../../actor/runtime/life/cell.ts";
 import type { SendOptions, SendResult, TrySendResult } from "../../actor/addr.ts";
 import type { Reports } from "../../actor/runtime/reporting/reports.ts";
 import { Delay, waitAtMost } from "../../base/waiting/delay.ts";
@@ -121,7 +122,8 @@ export class ShardedKind implements Mailboxes, PlacedKind {
       // Release a deadlocked sender only if another node can take the shard. Otherwise the tell is never delivered, and
       // the result "sent" would be false.
       mustRelease: (sender, entityId) =>
-        options.moveWaits.addWait(sender, entityId) === "deadlock" && this.#assignedNodes.length > 0 &&
+        (options.moveWaits.addWait(sender, entityId) === "deadlock" || this.#isToOwnShard(sender, entityId)) &&
+        this.#assignedNodes.length > 0 &&
         this.#bufferOf(entityId).length <= RELEASED_TELLS_MAX,
       released: (task, result) => this.#trackTell(task, result, this.#releasedTells),
       logLoss: (task, reason, cause) => logLostTell(options.reports, task, reason, cause),
@@ -342,6 +344,14 @@ export class ShardedKind implements Mailboxes, PlacedKind {
     this.#locator.close();
     for (const buffer of this.#allBuffers()) buffer.close();
     for (const index of this.#shardVersions.keys()) this.own.expectedForwarding(index)?.end();
+  }
+
+  /**
+   * Whether a tell goes to its sender's own shard, which is open here. If it has to wait, the shard has just arrived,
+   * and the messages ahead of the tell may in turn wait for space in the sender's mailbox.
+   */
+  #isToOwnShard({ label, addr }: Cell, entityId: string): boolean {
+    return this.own.get(this.#indexOf(entityId))?.actors.has(label, addr) === true;
   }
 
   /** Claims a shard that another node has asked for, or returns where to redirect it. Waits for any move. */
