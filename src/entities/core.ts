@@ -207,7 +207,7 @@ export class EntitiesCore extends KeyedCore implements EngineHost {
     if (!isWorkflow(kind)) refuseUnknown(KNOWN_OPTIONS.actor, second);
     const { name } = kind;
     this.checkNotHosted(name);
-    if (!this.home.isStored) {
+    if (this.store === undefined) {
       const remedy = "open the entities with a store, or use hostInMemory() for ordinary actors";
       throw new TypeError(`Cannot host "${name}" without a store, because its state would be lost: ${remedy}`);
     }
@@ -235,7 +235,7 @@ export class EntitiesCore extends KeyedCore implements EngineHost {
   /** Hosts the built-in kind that runs schedules. Throws if `kind` cannot be scheduled. */
   needSchedules(kind: Kind): void {
     this.checkOpen("reach a schedule");
-    if (!isWorkflow(kind) || !this.home.isStored) {
+    if (!isWorkflow(kind) || this.store === undefined) {
       throw new TypeError(`Cannot schedule "${kind.name}": a schedule needs a kind of workflow, and a store`);
     }
     if (!this.reaches(kind.name)) throw new TypeError(`Cannot schedule "${kind.name}": host it first`);
@@ -304,7 +304,7 @@ export class EntitiesCore extends KeyedCore implements EngineHost {
   query(kind: Kind, range: IndexRange): IndexQuery {
     const name = checkKindName(kind?.name);
     const hosted = this.hosted.get(name);
-    if (isWorkflow(kind) || !this.home.isStored || (hosted !== undefined && !(hosted instanceof HostedKind))) {
+    if (isWorkflow(kind) || this.store === undefined || (hosted !== undefined && !(hosted instanceof HostedKind))) {
       throw new TypeError(`Cannot list "${name}" by an index: only a kind of durable actors has indexes`);
     }
     if (!this.reaches(name)) throw new TypeError(`Cannot list "${name}" by an index: host it first`);
@@ -368,7 +368,7 @@ export class EntitiesCore extends KeyedCore implements EngineHost {
 
   checkInspectable(kind: Kind): void {
     this.checkOpen("inspect an actor");
-    if (!this.home.isStored || this.hosted.get(kind.name) instanceof InMemoryKind) {
+    if (this.store === undefined || this.hosted.get(kind.name) instanceof InMemoryKind) {
       throw new TypeError(`Cannot inspect "${kind.name}": its actors live in memory, and nothing of them is stored`);
     }
   }

@@ -501,14 +501,10 @@ export class Entities extends KeyedEntities {
    */
   schedule<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, name: string): Schedule<I> {
     refuseMisplaced("schedule()", arguments[2], { cron: "schedule(kind, name).set({ cron })" });
-    if (!isWorkflow(kind)) this.#routes.core.needSchedules(kind);
-    const schedule = engineOf(kind).scheduleRef(
-      this.#routes.actors,
-      kind.name,
-      name,
-      () => this.#routes.core.home.now(),
-    );
-    if (this.#isServed(kind)) this.#routes.core.needSchedules(kind);
+    const routes = this.#routes;
+    if (!isWorkflow(kind)) routes.core.needSchedules(kind);
+    const schedule = engineOf(kind).scheduleRef(routes.actors, kind.name, name, () => routes.core.home.now());
+    if (this.#isServed(kind)) routes.core.needSchedules(kind);
     return schedule as Schedule<I>;
   }
 

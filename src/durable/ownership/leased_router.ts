@@ -37,7 +37,6 @@ export interface LeasedContext extends RouterContext, Omit<ShardedContext, keyof
 
 /** Sharding whose ownership is by leases, and whose kinds can be stored. */
 export class LeasedRouter extends ShardedRouter<LeaseOwnership> implements EntityRouter {
-  readonly isStored = true;
   readonly #sharding: LeasedSharding = this.ownership.sharding;
   #inboxReader: InboxReader | undefined;
 

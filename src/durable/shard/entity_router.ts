@@ -43,8 +43,6 @@ export interface RouterContext extends KeyedContext {
 export interface EntityRouter extends KeyedRouter {
   /** The display name of the store. */
   readonly name: string;
-  /** Whether durable actors can be hosted. */
-  readonly isStored: boolean;
   /** The parts of the store that span all shards; undefined without a store. */
   readonly store: (ProjectionStore & CodeVersionStore & RunStore) | undefined;
   /** The shards that this process runs now. */
@@ -82,7 +80,7 @@ export function withoutStore(router: KeyedRouter, now: () => number): EntityRout
     throw new TypeError("Cannot run durable actors without a store");
   };
   const none = (): Promise<never[]> => Promise.resolve([]);
-  const store = { name: "", isStored: false, store: undefined, shards: [], now, keys: none, sendersTo: none };
+  const store = { name: "", store: undefined, shards: [], now, keys: none, sendersTo: none };
   return Object.assign(router, store, { host: refuse, project: refuse, anyEntityIdIn: refuse });
 }
 

@@ -19,7 +19,6 @@ const SHARD_BY_STORE: WeakMap<ExclusiveStore, Shard> = new WeakMap();
 
 /** Locates and runs durable actors without a cluster. The whole store is one shard. */
 export class LocalStoreRouter extends LocalRouter implements EntityRouter {
-  readonly isStored = true;
   readonly name: string;
   readonly store: ExclusiveStore;
   readonly shards: readonly Shard[];
