@@ -25,7 +25,6 @@ import { MoveWaits } from "./routing/move_waits.ts";
 import { IncomingRequests } from "./incoming_requests.ts";
 import { InMemoryShard } from "./in_memory/in_memory_shard.ts";
 import { SHARDS_IN_MEMORY } from "./limits.ts";
-import type { LocalShard } from "./placement/own_shards.ts";
 import type { PeerResponse } from "./protocol/peer_response.ts";
 import { type EntityNode, isResponsive, openPeers, type PeerRequest, type Peers } from "./protocol/peers.ts";
 import { RemoteAsks } from "./routing/remote_asks.ts";
@@ -175,7 +174,7 @@ export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRout
 
   inMemoryActors(kind: string): readonly LoadedActors[] | undefined {
     if (!(this.#hosted.get(kind) instanceof InMemoryKind)) return undefined;
-    return this.#openShards(kind).filter((shard) => shard instanceof InMemoryShard).map(({ actors }) => actors);
+    return this.#kind(kind).own.shards.filter((shard) => shard instanceof InMemoryShard).map(({ actors }) => actors);
   }
 
   hasSuccessor(kind: string): boolean {
@@ -223,7 +222,7 @@ export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRout
     for (const [name, hosting] of this.#hosted) {
       if (!(hosting instanceof InMemoryKind) && !this.hasSuccessor(name)) this.#shutOut.add(name);
     }
-    const staying = [...this.#shutOut].flatMap((name) => this.#openShards(name));
+    const staying = [...this.#shutOut].flatMap((name) => this.#kind(name).own.shards);
     await Promise.all(staying.map(({ asyncTurns }) => asyncTurns?.ended()));
   }
 
@@ -321,11 +320,5 @@ export class ShardedRouter<O extends Ownership = Ownership> implements KeyedRout
     if (this.#isClosed) kind.close();
     kind.setHosts(this.#balancer.hostsOf(name));
     return kind;
-  }
-
-  /** The shards of a kind that are open here. */
-  #openShards(name: string): LocalShard[] {
-    const { own } = this.#kind(name);
-    return own.indexes.flatMap((index) => own.get(index) ?? []);
   }
 }

@@ -5,42 +5,29 @@
  * @module
  */
 
-import type { Clock } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import { OUTAGE_GRACE } from "./limits.ts";
-import type { Peers } from "../../sharding/protocol/peers.ts";
+import type { Sharding } from "../../sharding/ownership/sharding.ts";
 import { grantsGrace, type LeaseStatus, leaseStatusOf } from "./outage_grace_rules.ts";
-
-export interface OutageGraceOptions {
-  readonly heartbeat: Heartbeat;
-  readonly peers: Peers;
-  readonly clock: Clock;
-  /** Whether a cluster member hosts a kind that this node uses. A call may scan all kinds. */
-  readonly isHost: (node: string) => boolean;
-}
 
 /** Tracks the promises between this node and others not to claim each other's shards during a store outage. */
 export class OutageGrace {
   readonly #heartbeat: Heartbeat;
-  readonly #peers: Peers;
-  readonly #clock: Clock;
-  readonly #isHost: (node: string) => boolean;
+  readonly #sharding: Sharding;
   /** For each other node, the time until which it has promised not to claim this node's shards. */
   readonly #promisesReceived: Map<string, number> = new Map();
   /** For each other node, the time until which this node has promised not to claim its shards. */
   readonly #promisesGiven: Map<string, number> = new Map();
 
-  constructor({ heartbeat, peers, clock, isHost }: OutageGraceOptions) {
+  constructor(sharding: Sharding, heartbeat: Heartbeat) {
     this.#heartbeat = heartbeat;
-    this.#peers = peers;
-    this.#clock = clock;
-    this.#isHost = isHost;
+    this.#sharding = sharding;
   }
 
   get leaseStatus(): LeaseStatus {
     const promises = this.#competitors().map((node) => this.#promisesReceived.get(node));
-    return leaseStatusOf({ hasLease: !this.#heartbeat.isLeaseExpired, promises }, this.#clock.now());
+    return leaseStatusOf({ hasLease: !this.#heartbeat.isLeaseExpired, promises }, this.#sharding.context.clock.now());
   }
 
   /** Whether another node may be claiming this node's shards. The check is cheap while the lease is valid. */
@@ -61,13 +48,13 @@ export class OutageGrace {
       isInOutage,
       msSinceRecovery,
     });
-    if (agrees) this.#promisesGiven.set(node, this.#clock.now() + OUTAGE_GRACE.promiseMs);
+    if (agrees) this.#promisesGiven.set(node, this.#sharding.context.clock.now() + OUTAGE_GRACE.promiseMs);
     return agrees;
   }
 
   /** Drops expired grace periods, and requests new ones if the lease is expiring. Called with each heartbeat. */
   renew(): void {
-    const now = this.#clock.now();
+    const now = this.#sharding.context.clock.now();
     for (const [node, until] of this.#promisesGiven) if (until <= now) this.#promisesGiven.delete(node);
     if (!this.#heartbeat.isLeaseExpiring) return this.#promisesReceived.clear();
     for (const node of this.#competitors()) {
@@ -77,9 +64,10 @@ export class OutageGrace {
 
   /** Requests a grace period. It is timed from the request, so it expires here before it does on the other node. */
   async #requestGrace(node: string): Promise<void> {
-    const until = this.#clock.now() + OUTAGE_GRACE.promiseMs;
+    const { context: { clock }, peers } = this.#sharding;
+    const until = clock.now() + OUTAGE_GRACE.promiseMs;
     const options = { timeout: OUTAGE_GRACE.promiseMs, about: { target: node, messageType: "grace" } };
-    const response = await this.#peers.ask(node, { type: "grace", node: this.#peers.self }, options);
+    const response = await peers.ask(node, { type: "grace", node: peers.self }, options);
     if (response.kind === "reply" && response.value === true) this.#promisesReceived.set(node, until);
   }
 
@@ -88,11 +76,12 @@ export class OutageGrace {
    * is empty, and it learns of a takeover from the store.
    */
   #competitors(): readonly string[] {
-    const peers = this.#peers;
+    const { peers, kinds } = this.#sharding;
     if (peers.isAlone) return [];
     const { liveNodes } = this.#heartbeat;
+    const isHost = (node: string) => kinds.keys().some((kind) => peers.hosts(kind).has(node));
     return [...new Set([...liveNodes, ...peers.members()])].filter((node) =>
-      node !== peers.self && !peers.hasEnded(node) && (liveNodes.has(node) || this.#isHost(node))
+      node !== peers.self && !peers.hasEnded(node) && (liveNodes.has(node) || isHost(node))
     );
   }
 }

@@ -53,8 +53,7 @@ export interface ClaimsOptions extends LeasedSharding {
 }
 
 /** Returns the code version that this node advertises for a kind. Versions start at 1. */
-export function versionOf(hosting: Hosting | InMemoryKind): number {
-  if (hosting instanceof InMemoryKind) return 1;
+export function versionOf(hosting: Hosting): number {
   return isHostedWorkflow(hosting) ? hosting.versionRank : hosting.version + 1;
 }
 

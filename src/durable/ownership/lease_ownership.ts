@@ -77,8 +77,11 @@ export class LeaseOwnership implements Ownership, Suspending {
 
   /** The durable shards that run here. */
   get runningShards(): readonly Shard[] {
-    const shards = [...this.sharding.kinds.values()].flatMap(({ own }) => own.indexes.map((index) => own.get(index)));
-    return shards.flatMap((shard) => runningShard(shard) ?? []);
+    return this.#openShards.flatMap((shard) => runningShard(shard) ?? []);
+  }
+
+  get #openShards(): readonly LocalShard[] {
+    return [...this.sharding.kinds.values()].flatMap(({ own }) => own.shards);
   }
 
   /** Sends a heartbeat and rebalances once a second from now on. */
@@ -91,7 +94,8 @@ export class LeaseOwnership implements Ownership, Suspending {
       // After a pause, the actors' overdue timers would run before the store has replied.
       this.#fence.suspendInMemory();
       grace.renew();
-      this.#tickLazyShards(heartbeat.now());
+      const now = heartbeat.now();
+      for (const shard of this.#openShards) shard.tick?.(now);
       heartbeat.beat().then(() => this.#balance());
     });
   }
@@ -231,12 +235,6 @@ export class LeaseOwnership implements Ownership, Suspending {
     this.#reconciler.round();
   }
 
-  #tickLazyShards(now: number): void {
-    for (const { own } of this.sharding.kinds.values()) {
-      for (const index of own.indexes) own.get(index)?.tick?.(now);
-    }
-  }
-
   /**
    * Advertises a retired workflow kind again if no other host remains. The steps that are still running here may start
    * workflows of that kind, which would otherwise have no host.
@@ -244,9 +242,10 @@ export class LeaseOwnership implements Ownership, Suspending {
   #readvertiseRetiredKinds(): void {
     const { peers, hosted, balancer } = this.sharding;
     for (const name of balancer.retired) {
-      if (balancer.hasSuccessor(name) || hosted.get(name) instanceof InMemoryKind) continue;
+      const hosting = hosted.get(name)!;
+      if (balancer.hasSuccessor(name) || hosting instanceof InMemoryKind) continue;
       balancer.retired.delete(name);
-      peers.offer(name, versionOf(hosted.get(name)!));
+      peers.offer(name, versionOf(hosting));
       balancer.updatePlacement(name);
     }
   }

@@ -176,11 +176,9 @@ function leaseOwnershipOf(
   balancer: Balancer,
 ): LeaseOwnership {
   const { system, clock, emit, relay } = context;
-  const { peers, kinds } = sharding;
-  const heartbeat = relay.heartbeat = new Heartbeat(store, peers, clock, emit);
+  const heartbeat = relay.heartbeat = new Heartbeat(store, sharding.peers, clock, emit);
   heartbeat.onBeat = () => runtimeOf(system).reports.outages?.logIfDue(store.name);
-  const isHost = (node: string) => kinds.keys().some((kind) => peers.hosts(kind).has(node));
-  const grace = new OutageGrace({ heartbeat, peers, clock, isHost });
+  const grace = new OutageGrace(sharding, heartbeat);
   // The cast is safe, because only `host` and `hostInMemory` offer kinds.
   const hosted = sharding.hosted as LeasedSharding["hosted"];
   return new LeaseOwnership({ ...sharding, context, hosted, balancer, store, heartbeat, grace });

@@ -50,7 +50,7 @@ export class ShardFence {
     if (!grace.isExposed) return this.#unprotectedSince = undefined;
     if (clock.now() - (this.#unprotectedSince ??= clock.now()) < HANDLER_ABORT_DELAY_MS) return;
     for (const { own } of kinds.values()) {
-      for (const shard of own.open.map((index) => runningShard(own.get(index)))) {
+      for (const shard of own.shards.map(runningShard)) {
         if (shard?.isBusy) shard.gate.lose(new ShardLostError("The lease of this node has run out"));
       }
     }

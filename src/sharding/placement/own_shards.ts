@@ -121,6 +121,11 @@ export class OwnShards {
     return this.indexes.filter((index) => this.#states.get(index)!.kind === "open");
   }
 
+  /** The open shards that accept messages. */
+  get shards(): readonly LocalShard[] {
+    return this.indexes.flatMap((index) => this.get(index) ?? []);
+  }
+
   /** The indexes of the shards that are open, being claimed or moving away. */
   get indexes(): readonly number[] {
     return [...this.#states.keys()];
