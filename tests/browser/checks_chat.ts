@@ -134,6 +134,30 @@ export const CHAT_CHECKS: readonly Check[] = [
     },
   },
   {
+    name: "chat demo: a message that is refused after a change of room stays in its own room until it is discarded",
+    async run({ page }) {
+      await using demo = new Demo();
+      await demo.launch();
+      const ada = await page.context().newPage();
+      await using relay = await relayFor(ada, demo);
+      await open(ada, `${demo.url}?name=Ada`);
+
+      await relay.cut();
+      await submit(ada, "say", "x".repeat(2_100));
+      await ada.getByRole("link", { name: "films" }).click();
+      await ada.locator("#room", { hasText: "films" }).waitFor();
+      relay.mend();
+      await ada.locator("#pending li", { hasText: "sending…" }).waitFor({ state: "detached" });
+      const empty = { lines: [], pending: [], input: "", problem: "" };
+      assertEquals(await chatOf(ada), empty);
+
+      await ada.getByRole("link", { name: "lobby" }).click();
+      await ada.getByRole("button", { name: "Discard" }).click();
+      await open(ada, demo.url);
+      assertEquals(await chatOf(ada), empty);
+    },
+  },
+  {
     name: "chat demo: a refused question returns to its input, and a reload does not ask it again",
     async run({ page }) {
       await using demo = new Demo();

@@ -66,7 +66,8 @@ function settle(id: string): void {
   document.getElementById(`pending-${id}`)?.remove();
 }
 
-async function deliver({ id, room, text }: Outgoing): Promise<void> {
+/** Sends a message of the outbox. With `isRepeat`, an earlier page of this tab may have delivered it already. */
+async function deliver({ id, room, text }: Outgoing, { isRepeat }: { isRepeat: boolean }): Promise<void> {
   const line = Object.assign(lineOf(me, text), { id: `pending-${id}`, hidden: room !== roomName });
   const mark = Object.assign(document.createElement("small"), { textContent: "sending…" });
   line.append(" ", mark);
@@ -74,9 +75,11 @@ async function deliver({ id, room, text }: Outgoing): Promise<void> {
   try {
     await client.at("room", room).send({ type: "say", id, text }, UNTIL_ANSWERED);
   } catch (error) {
-    if (!isRefusal(error)) {
-      // The room may have the message. In the input it would get a new id, and could appear twice.
-      mark.textContent = "not confirmed: reload to try again";
+    if (isRepeat || !isRefusal(error)) {
+      // The room may have the message. In the input it would get a new id, and could appear twice or in another room.
+      const discard = Object.assign(document.createElement("button"), { textContent: "Discard" });
+      discard.onclick = () => settle(id);
+      mark.replaceChildren(`not confirmed (${(error as Error).message}): reload to try again `, discard);
       return;
     }
     giveBack("say", text, error);
@@ -87,7 +90,7 @@ async function deliver({ id, room, text }: Outgoing): Promise<void> {
 function say(text: string): void {
   const message = { id: crypto.randomUUID(), room: roomName, text };
   outbox.add(message);
-  deliver(message).catch(complain);
+  deliver(message, { isRepeat: false }).catch(complain);
   showLastLine();
 }
 
@@ -177,6 +180,6 @@ element("say").onreset = () => setTyping(false);
 showLines().catch(complain);
 showCount().catch(complain);
 showModerator().catch(complain);
-for (const message of outbox.list()) deliver(message).catch(complain);
+for (const message of outbox.list()) deliver(message, { isRepeat: true }).catch(complain);
 const question = savedQuestion();
 if (question !== null) showAnswer(question).catch(complain);
