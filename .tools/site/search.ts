@@ -63,11 +63,15 @@ export function tokenize(text: string, field?: string): string[] {
   // Lets "pubsub" find "pub/sub", and "idletimeout" find `idleTimeout`.
   const compounds = text.match(/(?<![\w/-])[a-z]+[/-][a-z]+(?![\w/-])|\b[A-Za-z]*[a-z][A-Z]\w*/g) ?? [];
 
+  // Lets "shut down" find "shutdown", and "log in" find "login". Only a query needs these terms.
+  const joined = field === undefined ? text.match(/\b[a-z]+ (back|down|in|out|over|up)\b/gi) ?? [] : [];
+
   // Two neighbouring words also count as one term, in either order. Pairs from the text would double the index.
   const phrases = field === "text" || field === "titles" ? [] : text.split(/[,?]/).map(wordsOf);
   const pairs = phrases.flatMap((words) => words.slice(1).map((word, at) => `+${[words[at], word].sort().join("+")}`));
 
-  return [...wordsOf(text), ...compounds.map((compound) => stem(compound.replace(/[/-]/, ""))), ...pairs];
+  const asOneWord = (compound: string): string => stem(compound.replace(/[/ -]/, ""));
+  return [...joined.map(asOneWord), ...wordsOf(text), ...compounds.map(asOneWord), ...pairs];
 }
 
 /** Ranks the first pages that a reader needs above other teaching pages, and those above pages for special cases. */

@@ -159,7 +159,7 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "the-dashboard-observer": "web UI, admin UI, Bull Board, Flower, Oban Web",
   },
   "production/operation": {
-    "graceful-shutdown": "coordinated shutdown, drain worker, stop worker, warm shutdown",
+    "graceful-shutdown": "shut down, coordinated shutdown, drain worker, stop worker, warm shutdown",
   },
   "production/repair": {
     "find-a-workflow": "search attributes, visibility, memo, metadata, job tags, getJobs",

@@ -80,6 +80,11 @@ test("a text has every term of a query that differs in its endings or its spelli
   }
 });
 
+test("a query with a verb and its particle also has their noun as a term", () => {
+  const nouns = { "how to shut down cleanly": "Shutdown", "log in": "Logins", "Roll back a release": "rollbacks" };
+  for (const [query, noun] of Object.entries(nouns)) assert(tokenize(query).includes(tokenize(noun)[0]!), query);
+});
+
 test("neighbouring words form a term in a heading, but not across a comma or in the text", () => {
   const pairs = (field: string): string[] => tokenize("job id, task", field).filter((term) => term.startsWith("+"));
   assertEquals(pairs("title"), ["+id+job"]);
