@@ -7,7 +7,7 @@ import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import type { Cell } from "../../actor/runtime/life/cell.ts";
 import { LABEL } from "../../actor/runtime/life/durable_hooks.ts";
-import { cellsOf, Finishing } from "../../actor/runtime/life/finishing.ts";
+import { cellsOf, endIfTimeFreezes, Finishing } from "../../actor/runtime/life/finishing.ts";
 import { currentSender } from "../../actor/runtime/sending/sender.ts";
 import { type ActorSystem, runtimeOf } from "../../actor/system.ts";
 
@@ -23,6 +23,7 @@ export function finishOwnActors(system: ActorSystem, waitMs: number): Promise<bo
   const finishing = Finishing.begin({ runtime, skips: belongsToKey, askTimeoutMs, isFinal: false });
   if (waitMs === 0) finishing?.end();
   else if (finishing !== undefined) {
+    endIfTimeFreezes(finishing);
     const waited = waitMs === Infinity
       ? whileBacklogShrinks(finishing)
       : waitAtMost(system.clock, waitMs, finishing.done);

@@ -10,7 +10,7 @@
 import { refuseOutsiders } from "../../actor/runtime/life/drain.ts";
 import { STARTS_AFTER } from "../../actor/runtime/life/durable_hooks.ts";
 import type { Cell } from "../../actor/runtime/life/cell.ts";
-import { Finishing } from "../../actor/runtime/life/finishing.ts";
+import { endIfTimeFreezes, Finishing } from "../../actor/runtime/life/finishing.ts";
 import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 
@@ -27,8 +27,10 @@ const POLL_MS = 250;
 export function finishWork(cell: Cell, closeMs: number, isMove: boolean): Promise<number | undefined> | undefined {
   const { runtime } = cell;
   const askTimeoutMs = Math.max(STOP_TIMEOUT_MS, runtime.askTimeoutMs);
-  const finishing = Finishing.begin({ runtime, root: cell, askTimeoutMs, isFinal: true, isMove });
+  const finishing = Finishing.begin({ runtime, root: cell, askTimeoutMs, isFinal: true });
   if (finishing === undefined) return undefined;
+  // A move must not depend on real time in a simulation.
+  if (!isMove) endIfTimeFreezes(finishing);
   refuseOutsiders(cell);
   return waitForWork(cell, finishing, closeMs).finally(() => finishing.end());
 }

@@ -18,7 +18,7 @@ import { STOP_TIMEOUT_MS } from "../../../base/limits.ts";
 import { currentSender } from "../sending/sender.ts";
 import type { Cell } from "./cell.ts";
 import { LABEL } from "./durable_hooks.ts";
-import { cellsOf, Finishing, hasWork, isFinishing } from "./finishing.ts";
+import { cellsOf, endIfTimeFreezes, Finishing, hasWork, isFinishing } from "./finishing.ts";
 import type { Runtime } from "./runtime.ts";
 import { countStopRequest, tellStopping } from "./stopping.ts";
 
@@ -85,6 +85,7 @@ export class Drain {
   private constructor(finishing: Finishing, options: DrainOptions) {
     this.finishing = finishing;
     this.#options = options;
+    endIfTimeFreezes(finishing);
     this.#startedAt = finishing.scope.runtime.clock.now();
     this.#finishingMs = halfOf(options.timeoutMs);
     this.#passedOnMs = this.#finishingMs * PASSING_SHARE;

@@ -29,8 +29,6 @@ export interface Scope {
   readonly askTimeoutMs: number;
   /** Whether the actors stop afterwards. */
   readonly isFinal: boolean;
-  /** Whether the phase is part of a shard's move, which must not depend on real time in a simulation. */
-  readonly isMove?: boolean;
 }
 
 /** The part of the incarnation by which a drain pauses a timer or a stream. */
@@ -41,7 +39,7 @@ export interface SourceHost {
   pauseSource(resume: () => void): boolean;
 }
 
-/** Counts the actors that have work, and ends when there is none, or when a test's time stands still. */
+/** Counts the actors that have work, and ends when there is none. */
 export class Finishing {
   readonly scope: Scope;
   readonly #done: PromiseWithResolvers<boolean> = Promise.withResolvers();
@@ -59,7 +57,6 @@ export class Finishing {
   /** The actors whose timers and streams pause no more. */
   readonly #unpaused: Set<Cell> = new Set();
   #standstillTimer: ClockTimer | undefined;
-  readonly #stopWatching: (() => void) | undefined;
   #state: "waiting" | "confirming" | "ended" = "waiting";
 
   /** Begins the phase; returns undefined if no actor has work. */
@@ -69,7 +66,6 @@ export class Finishing {
 
   private constructor(scope: Scope) {
     this.scope = scope;
-    if (!scope.isMove) this.#stopWatching = watchFrozenTime(scope.runtime, () => this.end());
     const all = scope.runtime.finishings ??= new Map();
     all.set(scope.root, [...all.get(scope.root) ?? [], this]);
     for (const cell of cellsOf(scope)) {
@@ -122,7 +118,6 @@ export class Finishing {
   end(isFinished = false): void {
     if (this.#state === "ended") return;
     this.#state = "ended";
-    this.#stopWatching?.();
     this.#standstillTimer?.cancel();
     const { runtime, root, isFinal } = this.scope;
     const all = runtime.finishings!;
@@ -175,6 +170,11 @@ export class Finishing {
     for (const cell of cellsOf(this.scope)) this.#count(cell);
     if (this.#isIdle) this.end(true);
   }
+}
+
+/** Ends a phase when a test no longer advances its time, because its time limit would then never pass. */
+export function endIfTimeFreezes(finishing: Finishing): void {
+  finishing.done.then(watchFrozenTime(finishing.scope.runtime, () => finishing.end()));
 }
 
 function setMember<T>(set: Set<T>, value: T, isMember: boolean): void {

@@ -1,8 +1,10 @@
 // An actor by key finishes its work before it moves or closes. In virtual time.
 
 import { assertEquals } from "@std/assert";
-import { ask, type ContextOf, LateReply, MethodActor, tell } from "../../../../mod.ts";
-import { entity } from "../../../../src/durable/mod.ts";
+import { ActorSystem, ask, type ContextOf, LateReply, MethodActor, tell } from "../../../../mod.ts";
+import { Entities, entity } from "../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
+import { test } from "../../../support/pure.ts";
 import { type Fleet, type Member, testBoth, testWithoutStore } from "../../sharding/exclusive/fleet.ts";
 
 class Helper extends MethodActor {
@@ -110,4 +112,13 @@ testWithoutStore("the last host waits for a late reply when it closes", async (f
   await fleet.sim.advance(100);
   await fleet.stop(old);
   assertEquals(await quote, "late");
+});
+
+test("a close does not wait for work on a clock that the test no longer advances", async () => {
+  await using system = new ActorSystem({ clock: new ManualClock(), onUnobservedFailure: () => {} });
+  const entities = await Entities.open(system);
+  entities.hostInMemory(Carts, () => new Cart());
+  const cart = ask(entities.at(Carts, "ada"));
+  await cart.pipe({ ms: 1_000 });
+  await entities.close();
 });
