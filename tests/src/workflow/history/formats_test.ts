@@ -7,6 +7,7 @@ import { inFolder } from "../../../support/folder.ts";
 import { needs } from "../../../support/permissions.ts";
 import { runInFile } from "../../durable/sqlite_file.ts";
 import { assertActorCancelsApply } from "../fixtures/actor_cancels.ts";
+import { assertAdmissionMovesContinue } from "../fixtures/admission_moves.ts";
 import { assertAheadContinues } from "../fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
@@ -114,6 +115,12 @@ Deno.test("the admissions of groups in a stored fixture count under a new period
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertGroupAdmissionsCount(store, new ManualClock());
+  }));
+
+Deno.test("a queue in a stored fixture goes on moving the admissions of a group to a new period", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertAdmissionMovesContinue(store, new ManualClock());
   }));
 
 Deno.test("strict workflows in a stored fixture resume with their branches, shields, time and random values", () =>
