@@ -20,6 +20,8 @@ export class JobReporter {
   #needsAudit = false;
   #isSending = false;
   #willAskForAudit = false;
+  /** The shard that has reported last. Once it has closed, its next owner asks for an audit of all earlier changes. */
+  #latestShard!: Shard;
 
   constructor(kind: string, limits: Limits | undefined) {
     this.#kind = kind;
@@ -28,6 +30,7 @@ export class JobReporter {
 
   /** Reports a change that `shard` has committed. Without one, asks for an audit. */
   add(shard: Shard, change?: JobChange): void {
+    this.#latestShard = shard;
     if (change !== undefined && this.#changes.length < JOB_REPORTS_MAX) this.#changes.push(change);
     else this.#needsAudit = true;
     if (this.#isSending) return;
@@ -35,8 +38,7 @@ export class JobReporter {
     queueInRootContext(() => this.#send(shard));
   }
 
-  async #send(shard: Shard): Promise<void> {
-    const { routes, builtIns, isOpen } = shard;
+  async #send({ routes, builtIns, isOpen }: Shard): Promise<void> {
     const queue = entityIdOf(QUEUE_KIND, this.#kind);
     // Jobs can outlive the option `queue`.
     if (this.#limits === undefined && isOpen) builtIns.found(QUEUE_KIND);
@@ -47,19 +49,19 @@ export class JobReporter {
       try {
         await routes.operate(queue, report, { timeout: DELIVERY_TIMEOUT_MS });
       } catch {
-        this.#askForAuditLater(shard);
+        this.#askForAuditLater();
       }
     }
     this.#isSending = false;
   }
 
-  /** The dispatcher also audits by itself, but slowly. If the shard closes meanwhile, its next owner asks. */
-  #askForAuditLater(shard: Shard): void {
-    if (this.#willAskForAudit || !shard.isOpen) return;
+  /** The dispatcher also audits by itself, but slowly. */
+  #askForAuditLater(): void {
+    if (this.#willAskForAudit || !this.#latestShard.isOpen) return;
     this.#willAskForAudit = true;
-    scheduleInBackground(shard.clock, QUEUE_AUDIT.everyMs, () => {
+    scheduleInBackground(this.#latestShard.clock, QUEUE_AUDIT.everyMs, () => {
       this.#willAskForAudit = false;
-      if (shard.isOpen) this.add(shard);
+      if (this.#latestShard.isOpen) this.add(this.#latestShard);
     });
   }
 }

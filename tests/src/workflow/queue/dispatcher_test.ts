@@ -3,7 +3,10 @@
 import { assert, assertEquals, assertLess } from "@std/assert";
 import type { UnobservedFailure } from "../../../../mod.ts";
 import { type Entities, MemoryStore, type QueueOptions } from "../../../../src/durable/mod.ts";
+import type { Shard } from "../../../../src/durable/shard/shard.ts";
+import { JobReporter } from "../../../../src/workflow/queue/job_reporter.ts";
 import { QUEUE_AUDIT } from "../../../../src/workflow/queue/limits.ts";
+import type { JobChange, JobReport } from "../../../../src/workflow/queue/messages.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/spi.ts";
 import { test } from "../../../support/pure.ts";
@@ -88,6 +91,23 @@ for (const [name, queue] of Object.entries(QUEUES)) {
     }, { store, clock, options: { queue } });
   });
 }
+
+test("a lost report leads to an audit although the shard of an earlier report has moved away", async () => {
+  const clock = new ManualClock();
+  const audits: boolean[] = [];
+  const operate = async (_queue: string, { needsAudit }: JobReport): Promise<void> => {
+    await delay(clock, 100);
+    if (audits.push(needsAudit) === 2) throw new Error("The report is lost");
+  };
+  const [moved, kept] = [0, 1].map(() => ({ clock, routes: { operate }, isOpen: true }));
+  const reporter = new JobReporter("job", { busy: "wait" });
+  reporter.add(moved as unknown as Shard, { key: "a" } as JobChange);
+  await clock.advance(50);
+  moved!.isOpen = false;
+  reporter.add(kept as unknown as Shard, { key: "b" } as JobChange);
+  await clock.advance(3 * QUEUE_AUDIT.everyMs);
+  assertEquals(audits, [false, false, true]);
+});
 
 test("a queue reports that it cannot read its jobs, and continues when it can", async () => {
   using _quiet = recordLog();
