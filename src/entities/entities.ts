@@ -39,7 +39,7 @@ import { WorkflowClient } from "../workflow/client/client.ts";
 import type { CountOptions, ListedWorkflow, ListOptions } from "../workflow/index/list.ts";
 import { KNOWN_OPTIONS } from "../durable/known_options.ts";
 import { engineOf } from "../workflow/carried_engine.ts";
-import { Entities as KeyedEntities } from "./keyed/entities.ts";
+import { checkAt, Entities as KeyedEntities } from "./keyed/entities.ts";
 
 /**
  * Marks the actors that `host` accepts: subclasses of {@linkcode DurableActor}.
@@ -368,8 +368,8 @@ export class Entities extends KeyedEntities {
   ): WorkflowRef<I, R, M>;
   override at(kind: Kind, key: string, options?: AtOptions): unknown {
     if (!isWorkflow(kind)) return super.at(kind, key, options);
-    this.checkAt(kind, options);
     const routes = this.#routes;
+    checkAt(routes, kind, options);
     const { name } = kind;
     if (!routes.core.reaches(name) && !routes.own.hosted.has(name) && !routes.expects(name)) {
       throw new TypeError(`Cannot reach "${name}": host it first`);

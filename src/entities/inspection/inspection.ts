@@ -4,16 +4,16 @@
  */
 
 import type { DurableCounts, KindCounts } from "../../actor/runtime/reporting/instrument.ts";
-import type { ActorSystem } from "../../actor/system.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
 import type { ProjectionStatus } from "../../durable/projection/projection.ts";
 import type { GroupOptions, QueueDetails, QueueView } from "../../workflow/queue/client.ts";
 import type { Schedule } from "../../workflow/schedule/schedule.ts";
-import type { ShardOwners } from "../../sharding/ownership/ownership.ts";
 import type { ShardStore, Store } from "../../store/store.ts";
 import type { WorkflowView } from "../../workflow/run/overview.ts";
 import type { RequestScope } from "../request_scope.ts";
 import type { Kind } from "../../keyed/kind.ts";
+import { type Inspected, inspectedOf } from "../keyed/inspected.ts";
+import type { ActorSystem } from "../../actor/system.ts";
 
 /** A kind that this process hosts. */
 export interface KindView extends KindCounts {
@@ -90,82 +90,8 @@ export interface DurableView<E = unknown> extends DurableCounts {
   workflows(count: number): { readonly shown: readonly WorkflowView[]; readonly total: number };
 }
 
-/** The connections of a gateway. */
-export interface GatewayLoad {
-  sockets: number;
-  /** Open HTTP requests, including event streams. */
-  requests: number;
-  /** The subscriptions of the sockets. */
-  subscriptions: number;
-  /** The maximum number of sockets and requests, combined, that the gateway accepts. */
-  limit: number;
-}
+/** The stores of a system, as the observer reads them. */
+export type DurableStores<E = unknown> = Inspected<DurableView<E>>;
 
-/** The open stores of a system, and the listeners for their events. */
-export class DurableStores<E = unknown> {
-  readonly #views: Set<DurableView<E>> = new Set();
-  readonly #shardOwnerReaders: Set<() => Promise<readonly ShardOwners[]>> = new Set();
-  readonly #gatewayLoadReaders: Set<() => GatewayLoad> = new Set();
-  readonly #listeners: Set<(event: DurableEvent) => void> = new Set();
-
-  /** The open stores, oldest first. */
-  get views(): readonly DurableView<E>[] {
-    return [...this.#views];
-  }
-
-  /** Calls `listener` with all future events, including those of stores opened later. The listener must not throw. */
-  listen(listener: (event: DurableEvent) => void): Disposable {
-    this.#listeners.add(listener);
-    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
-  }
-
-  /** Registers an open store until the result is disposed. */
-  add(view: DurableView<E>): Disposable {
-    this.#views.add(view);
-    return { [Symbol.dispose]: () => void this.#views.delete(view) };
-  }
-
-  /** Registers clustered entities, with or without a store, until the result is disposed. */
-  addSharded(readOwners: () => Promise<readonly ShardOwners[]>): Disposable {
-    this.#shardOwnerReaders.add(readOwners);
-    return { [Symbol.dispose]: () => void this.#shardOwnerReaders.delete(readOwners) };
-  }
-
-  /** Registers a gateway until the result is disposed. */
-  addGateway(readLoad: () => GatewayLoad): Disposable {
-    this.#gatewayLoadReaders.add(readLoad);
-    return { [Symbol.dispose]: () => void this.#gatewayLoadReaders.delete(readLoad) };
-  }
-
-  /** The load of all open gateways together; undefined if there is none. */
-  get gatewayLoad(): GatewayLoad | undefined {
-    const loads = [...this.#gatewayLoadReaders].map((readLoad) => readLoad());
-    if (loads.length === 0) return undefined;
-    const sum = (name: keyof GatewayLoad) => loads.reduce((sum, load) => sum + load[name], 0);
-    return {
-      sockets: sum("sockets"),
-      requests: sum("requests"),
-      subscriptions: sum("subscriptions"),
-      limit: sum("limit"),
-    };
-  }
-
-  /** The owners of all shards. Rejects if a store does not respond. */
-  async shardOwners(): Promise<readonly ShardOwners[]> {
-    return (await Promise.all([...this.#shardOwnerReaders].map((readOwners) => readOwners()))).flat();
-  }
-
-  /** Passes an event to all listeners. */
-  emit(event: DurableEvent): void {
-    for (const listener of this.#listeners) listener(event);
-  }
-}
-
-const storesBySystem: WeakMap<ActorSystem, DurableStores> = new WeakMap();
-
-/** Returns a system's registry of durable stores, and creates it on first use. */
-export function durableStoresOf<E>(system: ActorSystem): DurableStores<E> {
-  let stores = storesBySystem.get(system);
-  if (stores === undefined) storesBySystem.set(system, stores = new DurableStores());
-  return stores as DurableStores<E>;
-}
+/** Returns the stores of `system`. */
+export const durableStoresOf: <E>(system: ActorSystem) => DurableStores<E> = inspectedOf;

@@ -19,7 +19,7 @@ import type { EntityNode } from "../../sharding/protocol/peers.ts";
 import { markSubclassesStale } from "../../keyed/value/rejections.ts";
 import type * as Sharding from "../../sharding/sharded_router.ts";
 import { closeInStages, type ShutdownOptions } from "./closing.ts";
-import { durableStoresOf } from "../inspection/inspection.ts";
+import { inspectedOf } from "./inspected.ts";
 import { EventReporter } from "./reporter.ts";
 import { findRunning, listRunning } from "./running.ts";
 import { LocalRouter } from "../../keyed/local_router.ts";
@@ -167,7 +167,7 @@ export class KeyedCore {
   protected sharedContext(): Omit<Sharding.ShardedContext, keyof typeof WITHOUT_FEEDS> {
     const { system, eventLoop, deadline } = this;
     const emit = (event: DurableEvent): void => this.emit(event);
-    const stores = durableStoresOf(system);
+    const stores = inspectedOf(system);
     return { system, clock: system.clock, emit, eventLoop, deadline, showOwners: (read) => stores.addSharded(read) };
   }
 

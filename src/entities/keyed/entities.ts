@@ -223,7 +223,7 @@ export class Entities implements AsyncDisposable {
    */
   at<M extends AnyMessage>(kind: Entity<M>, key: string, options?: AtOptions): EntityRef<M> {
     if (isWorkflow(kind)) throw new TypeError(`Cannot reach the workflow "${kind.name}": use ${DURABLE_ENTITIES}`);
-    this.checkAt(kind, options);
+    checkAt(this.#routes, kind, options);
     const hash = (options as { readonly [REQUEST_HASH]?: string } | undefined)?.[REQUEST_HASH];
     return EntityAddress.of(this.#routes.actors, entityIdOf(kind.name, checkKey(key)), options?.idempotencyKey, hash);
   }
@@ -370,17 +370,13 @@ export class Entities implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
+}
 
-  /**
-   * Validates the options of `at`.
-   *
-   * @ignore
-   */
-  protected checkAt(kind: Kind, options: AtOptions | undefined): void {
-    if (options !== undefined) refuseUnknown(KNOWN_OPTIONS.at, options);
-    this.#routes.addressed?.(kind);
-    if (options?.idempotencyKey !== undefined) checkKey(options.idempotencyKey);
-  }
+/** Validates the options of `at`, and tells the routes of the kind. */
+export function checkAt(routes: KeyedRoutes, kind: Kind, options: AtOptions | undefined): void {
+  if (options !== undefined) refuseUnknown(KNOWN_OPTIONS.at, options);
+  routes.addressed?.(kind);
+  if (options?.idempotencyKey !== undefined) checkKey(options.idempotencyKey);
 }
 
 const DURABLE_ENTITIES = 'the Entities of "@cinema/cinema/durable"';

@@ -17,7 +17,7 @@ import { EntityAddress } from "../../keyed/entity_ref.ts";
 import { mailboxClosedError } from "../../keyed/actors/loaded_actors.ts";
 import type { Routes } from "../../keyed/routes.ts";
 import { entityIdOf, kindOf } from "../../keyed/entity_id.ts";
-import { type DurableStores, durableStoresOf } from "../inspection/inspection.ts";
+import { type Inspected, inspectedOf } from "./inspected.ts";
 
 /** Routes that reject every message, because the address in a failure only identifies what failed. */
 const REJECTING_ROUTES: Routes = {
@@ -39,11 +39,11 @@ export class EventReporter {
   /** Describes a failure of a workflow or a schedule. */
   workflowFailureOf: (event: DurableEvent) => Failure | undefined = () => undefined;
   readonly #system: ActorSystem;
-  readonly #stores: DurableStores;
+  readonly #stores: Inspected;
 
   constructor(system: ActorSystem) {
     this.#system = system;
-    this.#stores = durableStoresOf(system);
+    this.#stores = inspectedOf(system);
   }
 
   /** Reports an event. Never throws, and never calls user code synchronously. */

@@ -49,7 +49,7 @@ function methodsOf(object: object): string[] {
   const own = Object.entries(Object.getOwnPropertyDescriptors(object))
     .filter(([name, { value }]) => typeof value === "function" && name !== "constructor")
     .map(([name]) => name);
-  return [...own, ...methodsOf(Object.getPrototypeOf(object))];
+  return [...new Set([...own, ...methodsOf(Object.getPrototypeOf(object))])];
 }
 
 async function publicMethods(): Promise<string[]> {

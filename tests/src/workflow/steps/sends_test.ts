@@ -128,7 +128,9 @@ class Shelf extends DurableMethodActor<{ isLocked: boolean; boxes: number }> {
 const Shelves = entity<Shelf>("shelf");
 const put = ({ at }: StepContext) => ask(at(Shelves, "a")).put();
 
-/** Retries a rejected undo before and after the shelf is unlocked. Returns the shelf's boxes and the counter's total. */
+/**
+ * Retries a rejected undo before and after the shelf is unlocked. Returns the shelf's boxes and the counter's total.
+ */
 async function retryUndo(undo: (ctx: StepContext) => Promise<unknown>, isRejectedAtEnd = false): Promise<number[]> {
   const code: Code = async (_, { step }) => {
     await step("take", () => {}, { undo: async (_, ctx) => void await undo(ctx) });
