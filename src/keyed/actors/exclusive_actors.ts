@@ -27,6 +27,7 @@ import type { Cell } from "../../actor/runtime/life/cell.ts";
 import { cellsOf } from "../../actor/runtime/life/finishing.ts";
 import { Placeholder } from "../../actor/runtime/life/placeholder.ts";
 import { cellOf } from "../../actor/runtime/sending/sending.ts";
+import { textOf } from "../../base/data/error_text.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { type Backoff, backoffMs } from "../../base/waiting/backoff.ts";
 import { Delay } from "../../base/waiting/delay.ts";
@@ -62,6 +63,12 @@ interface PredecessorWait extends PromiseWithResolvers<void> {
   readonly logTimer: ClockTimer;
 }
 
+/** The wait of an actor after its predecessor has failed to start. */
+interface StartPause {
+  readonly delay: Delay;
+  readonly error: unknown;
+}
+
 /** The loaded actors of an in-memory kind. */
 export class ExclusiveActors extends InMemoryActors {
   readonly locks: KeyLocks = new KeyLocks((holder) => this.#endWait(holder));
@@ -72,6 +79,7 @@ export class ExclusiveActors extends InMemoryActors {
   readonly #context: KeyedContext;
   readonly #states: CarriedStates | undefined;
   readonly #predecessorWaits: Map<KeyHolder, PredecessorWait> = new Map();
+  readonly #startPauses: Map<Cell, StartPause> = new Map();
   /** The instances that have drained, until their states are taken. */
   readonly #drainedActors: Map<Cell, AnyActor> = new Map();
   /** Set while the actors must handle nothing. */
@@ -133,7 +141,9 @@ export class ExclusiveActors extends InMemoryActors {
     const removeAbortListener = signal && onAbort(signal, () => earlyTimeout.abort(signal.reason));
     const timer = this.#context.clock.schedule(timeout - marginMs, () => {
       if (!isWaiting(addr)) return;
-      const cause = new Error(`Its key waits for ${this.#describePredecessor(entityId)}`);
+      const cause = new Error(
+        `Its key waits for ${this.#describeWait(cellOf(addr!)!) ?? this.#describePredecessor(entityId)}`,
+      );
       const about = { target: `/${entityId}`, messageType: message.type, timeoutMs: timeout, cause };
       earlyTimeout.abort(new AskTimeoutError({ ...about, started: false, queued: undefined, busyMs: undefined }));
     });
@@ -241,12 +251,12 @@ export class ExclusiveActors extends InMemoryActors {
   }
 
   /** Spawns an actor, which gets the key directly after `previous`, or else after all earlier actors. */
-  #spawn(entityId: string, previous?: Cell, pauseMs = 0): Cell {
+  #spawn(entityId: string, previous?: Cell): Cell {
     this.hasStartedAny = true;
     const mustWait = this.holds(entityId);
     // Only rare actors get closures, which would add half to the size of an idle one.
-    const cell = mustWait || pauseMs > 0 || this.#states !== undefined || this.#suspension !== undefined
-      ? this.#spawnPlaceholder(entityId, pauseMs)
+    const cell = mustWait || this.#states !== undefined || this.#suspension !== undefined
+      ? this.#spawnPlaceholder(entityId)
       : this.#spawnWith(entityId, this.#kind.factory, this.#hooks);
     this.locks.request(entityId, cell, previous);
     if (mustWait) this.#beginWait(entityId, cell);
@@ -257,28 +267,23 @@ export class ExclusiveActors extends InMemoryActors {
    * Spawns a placeholder, which only provides the mailbox. The real factory is called once the predecessor has ended,
    * because a constructor may load or acquire something that the predecessor still uses.
    */
-  #spawnPlaceholder(entityId: string, pauseMs: number): Cell {
-    let pause = pauseMs > 0 ? new Delay(this.#context.clock, pauseMs) : undefined;
-    pause?.over.then(() => pause = undefined);
+  #spawnPlaceholder(entityId: string): Cell {
     let factoryCalls = 0;
     const create = (): AnyActor =>
       factoryCalls++ === 0
-        ? new Placeholder(() =>
-          this.#predecessorWaits.get(cell) && `its key waits for ${this.#describePredecessor(entityId)}`
-        )
+        ? new Placeholder(() => this.#describeWait(cell) && `its key waits for ${this.#describeWait(cell)}`)
         : this.#kind.create(entityId, this.#states?.read(entityId));
     const cell: Cell = this.#spawnWith(entityId, create, {
       ...this.#hooks,
       [CLASS_NAME]: this.#kind.className,
       [STARTS_AFTER]: () =>
-        this.#predecessorWaits.get(cell)?.promise ?? pause?.over ??
+        this.#predecessorWaits.get(cell)?.promise ?? this.#startPauses.get(cell)?.delay.over ??
           (Object.is(cell.loop.actorClass, Placeholder) ? this.#suspension?.promise : undefined),
       ...this.#states && {
         [ON_STARTED]: () => this.#states!.delete(entityId),
         [ON_DRAINED]: (actor: unknown) => void this.#drainedActors.set(cell, actor as AnyActor),
       },
     });
-    if (pause !== undefined) cell.closed.then(pause.end);
     return cell;
   }
 
@@ -305,12 +310,20 @@ export class ExclusiveActors extends InMemoryActors {
     // The end of the mailbox would lose its tells, so they wait out a short outage. Asks alone fail at once.
     const waits = mailbox.failedStarts > 0 && reason === "failed" && mailbox.hasKeyTells && !this.isClosed;
     try {
-      const next = this.#spawn(entityId, cell, waits ? backoffMs(mailbox.failedStarts, START_BACKOFF) : 0);
+      const next = this.#spawn(entityId, cell);
+      if (waits) this.#pauseStart(next, backoffMs(mailbox.failedStarts, START_BACKOFF), cell.loop.stop?.error);
       mailbox.passTo(next);
       this.replace(entityId, cell, next);
     } catch (error) {
       if (!(error instanceof SystemClosedError)) throw error;
     }
+  }
+
+  #pauseStart(cell: Cell, ms: number, error: unknown): void {
+    const delay = new Delay(this.#context.clock, ms);
+    this.#startPauses.set(cell, { delay, error });
+    delay.over.then(() => this.#startPauses.delete(cell));
+    cell.closed.then(delay.end);
   }
 
   #ended(entityId: string, end: Terminated): void {
@@ -353,6 +366,13 @@ export class ExclusiveActors extends InMemoryActors {
   #nodeOf(entityId: string): string | undefined {
     const holder = this.locks.holderOf(entityId);
     return holder !== undefined && "node" in holder ? holder.node : undefined;
+  }
+
+  /** What keeps an actor from starting, apart from a suspension. */
+  #describeWait(cell: Cell): string | undefined {
+    if (this.#predecessorWaits.has(cell)) return this.#describePredecessor(cell.options[LABEL]!);
+    const pause = this.#startPauses.get(cell);
+    return pause && `another start, because the last one has failed (${textOf(pause.error)})`;
   }
 
   #describePredecessor(entityId: string): string {

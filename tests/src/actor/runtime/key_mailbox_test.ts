@@ -1,6 +1,6 @@
 // A key's next actor takes over the mailbox of one that stops or fails. In virtual time.
 
-import { assertEquals, assertInstanceOf, assertLess, assertRejects } from "@std/assert";
+import { assertEquals, assertInstanceOf, assertLess, assertMatch, assertRejects } from "@std/assert";
 import {
   type AddrOf,
   ask,
@@ -328,6 +328,18 @@ for (const sender of ["old", "new", "web"] as const) {
     assertEquals(await moveAfterFailures(fleet, [ask], true), expected);
   });
 }
+
+testBoth("an ask that times out behind tells whose actor cannot start names that failure", async (fleet) => {
+  const host = await fleet.start("host", { onStart: jam });
+  const front = await fleet.start("front");
+  await fleet.sim.advance(1_000);
+  await fleet.sim.run(tell(host.entities.at(Lists, "a")).add({ item: "first" }));
+  await fleet.sim.advance(3_500);
+  const asks = [host, front].map(({ entities }) =>
+    ask(entities.at(Lists, "a")).read({}, { timeout: 500 }).catch((it) => `${it} ${it.cause}`)
+  );
+  for (const text of await fleet.sim.run(Promise.all(asks))) assertMatch(text, /the last one has failed \(.*jam/i);
+});
 
 testBoth("local asks that wait for room when their key moves are handled in order", async (fleet) => {
   const old = await fleet.start("old", { capacity: 2 });
