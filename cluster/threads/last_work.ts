@@ -1,13 +1,17 @@
 /**
  * The first phase of a thread's shutdown. An idle thread may still get tells from a busy one, so the threads finish
  * their work in rounds. In each round, a thread waits until its actors are idle and its tells have arrived, and reports
- * whether any actor has run since the previous round. The rounds end when all threads were quiet.
+ * whether it was quiet since the previous round. The rounds end when all threads were quiet.
+ *
+ * A thread is quiet unless its actors have run and it has written to another worker. Either alone may go on for ever:
+ * a server gets requests until its thread disposes of it, and each round pings a thread that holds a long poll.
  * @module
  */
 
 import type { ActorSystem } from "../../mod.ts";
-import { Delay, Drain, runtimeOf } from "../../src/actor/spi.ts";
+import { Delay, Drain, Finishing, handlerMsOf, runtimeOf, STANDSTILL_MS } from "../../src/actor/spi.ts";
 import { SHUTDOWN_TIMEOUT_MS } from "./limits.ts";
+import type { ThreadNode } from "./thread_node.ts";
 
 /** The share of the timeout of a shutdown that the work of the actors may take. */
 const WORK_SHARE = 0.7;
@@ -15,7 +19,8 @@ const WORK_SHARE = 0.7;
 /** The threads that shut down together. */
 export interface Rounds {
   readonly threadCount: number;
-  /** Ends this thread's round once its tells have arrived. Resolves with whether all threads were quiet. */
+  readonly node: ThreadNode;
+  /** Ends this thread's round. Resolves with whether all threads were quiet. */
   end(isQuiet: boolean): Promise<boolean>;
 }
 
@@ -28,6 +33,7 @@ export async function finishWork(
   const runtime = runtimeOf(system);
   runtime.hasFinishedWork = true;
   const { clock, scheduler } = runtime;
+  const { node, threadCount } = rounds;
   const startedAt = clock.now();
   const leftOf = (ms: number): number => Math.max(0, ms - (clock.now() - startedAt));
   const finishOwnWork = async (): Promise<boolean> => {
@@ -38,16 +44,26 @@ export async function finishWork(
   // Another thread may be blocked, and this one needs the other half of the time to stop.
   const limit = new Delay(clock, timeoutMs / 2);
   const chatterMs = (timeoutMs === Infinity ? SHUTDOWN_TIMEOUT_MS : timeoutMs) / 2;
+  let previous = { at: startedAt, turns: -1, writes: -1 };
+  const runRound = async (round: number): Promise<boolean> => {
+    const { turns, writes } = previous;
+    previous = { at: clock.now(), turns: scheduler.turns, writes: node.writesToWorkers };
+    await node.flush();
+    // Actors may tell each other for ever. But a backlog gets enough rounds to pass through all threads.
+    const isChatter = leftOf(chatterMs) === 0 && round > threadCount;
+    return await rounds.end(previous.turns === turns || node.writesToWorkers === writes || isChatter);
+  };
+
+  // Timers and streams pause also while this thread waits for the others, or they would make work for each round.
+  const isStuck = (): boolean => clock.now() - previous.at >= STANDSTILL_MS;
+  const pause = Finishing.begin({ runtime, askTimeoutMs: handlerMsOf(timeoutMs), isFinal: true, isStuck })!;
   let isFinished = await finishOwnWork();
-  let turns = -1;
   let isOver = false;
   for (let round = 1; isFinished && !isOver; round++) {
-    // Actors may tell each other for ever. But a backlog gets enough rounds to pass through all threads.
-    const isQuiet = scheduler.turns === turns || (leftOf(chatterMs) === 0 && round > rounds.threadCount);
-    turns = scheduler.turns;
-    isOver = await Promise.race([rounds.end(isQuiet), limit.over.then(() => true)]);
+    isOver = await Promise.race([runRound(round), limit.over.then(() => true)]);
     isFinished = await finishOwnWork();
   }
+  pause.end();
   limit.end();
   return { isFinished, leftMs: leftOf(timeoutMs) };
 }

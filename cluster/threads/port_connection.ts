@@ -16,6 +16,8 @@ type Posted = Uint8Array | number | "closed";
 /** One end of a connection. */
 export class PortConnection implements FrameConnection {
   readonly remote: Address;
+  /** How often this end has written. */
+  writes = 0;
   readonly #port: MessagePort;
   readonly #onClose: () => void;
   #chunks: Uint8Array[] = [];
@@ -49,6 +51,7 @@ export class PortConnection implements FrameConnection {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
+    this.writes++;
     for (let at = 0; at < bytes.length;) {
       while (this.#room === 0 && !this.#isClosed) await this.#change();
       if (this.#isClosed) throw new CinemaError(`Cannot write to ${this.remote.hostname}: the connection is closed`);

@@ -40,6 +40,8 @@ export function newRings(capacity: number): SharedArrayBuffer {
 export class RingConnection implements FrameConnection {
   readonly remote: Address;
   readonly pieceBytes: number | undefined;
+  /** How often this end has written. */
+  writes = 0;
   readonly #incoming: Ring;
   readonly #outgoing: Ring;
   readonly #onClose: () => void;
@@ -95,6 +97,7 @@ export class RingConnection implements FrameConnection {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
+    this.writes++;
     const ring = this.#outgoing;
     for (let at = 0; at < bytes.length;) {
       if (ring.isClosed) throw new CinemaError(`Cannot write to ${this.remote.hostname}: the connection is closed`);

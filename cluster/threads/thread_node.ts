@@ -54,6 +54,11 @@ export class ThreadNode {
     return [this.self, ...this.#engine.core.members];
   }
 
+  /** See {@linkcode ThreadTransport.writesToWorkers}. */
+  get writesToWorkers(): number {
+    return this.#transport.writesToWorkers;
+  }
+
   /** Handles a relayed message. The main node also receives those addressed to threads that have ended. */
   receive(message: Relayed): void {
     if (message.kind === "dial") this.#transport.receive(message);

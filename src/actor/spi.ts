@@ -68,7 +68,8 @@ export { noteEncodedSize } from "./runtime/sending/encoded_size.ts";
 export { noteSend } from "./runtime/sending/send_flag.ts";
 export { isCausedByPeer } from "../base/platform/accept_errors.ts";
 export { scheduleInBackground } from "../base/waiting/background_timer.ts";
-export { cutOff, Drain } from "./runtime/life/drain.ts";
+export { cutOff, Drain, handlerMsOf } from "./runtime/life/drain.ts";
+export { Finishing } from "./runtime/life/finishing.ts";
 export { runtimeOf } from "./system.ts";
 export type { Cell } from "./runtime/life/cell.ts";
 export { type BlockedSender, blockedSender, currentSender, ownerOf, runningCell } from "./runtime/sending/sender.ts";
@@ -83,7 +84,7 @@ export { copyOf, keepDistinct, keepEnd, keepStart, lineOf } from "../base/data/s
 export { addressRefusal, jsonWithoutAddress, showAs } from "./runtime/reporting/shown.ts";
 export { trackRejectedAsk } from "./runtime/reporting/unhandled_asks.ts";
 export { isRecord } from "../base/data/is_record.ts";
-export { LOGGED_CHARS_MAX } from "../base/limits.ts";
+export { LOGGED_CHARS_MAX, STANDSTILL_MS } from "../base/limits.ts";
 export { toHex } from "../base/data/hex.ts";
 export { type RemoteWatch, setWatchable, type Watchable } from "./runtime/life/watchable.ts";
 export { PROCESS_FIELDS, SEND_OPTIONS } from "./known_options.ts";

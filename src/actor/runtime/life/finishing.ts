@@ -29,6 +29,11 @@ export interface Scope {
   readonly askTimeoutMs: number;
   /** Whether the actors stop afterwards. */
   readonly isFinal: boolean;
+  /**
+   * Given if the phase waits for work elsewhere, and so lasts until `end` is called. Says whether that work stands
+   * still. It may then depend on a timer or a stream here.
+   */
+  readonly isStuck?: () => boolean;
 }
 
 /** The part of the incarnation by which a drain pauses a timer or a stream. */
@@ -61,7 +66,7 @@ export class Finishing {
 
   /** Begins the phase; returns undefined if no actor has work. */
   static begin(scope: Scope): Finishing | undefined {
-    return someCell(scope, (cell) => hasWork(cell, scope)) ? new Finishing(scope) : undefined;
+    return scope.isStuck || someCell(scope, (cell) => hasWork(cell, scope)) ? new Finishing(scope) : undefined;
   }
 
   private constructor(scope: Scope) {
@@ -108,7 +113,7 @@ export class Finishing {
 
   /** Keeps `resume` for later, unless timers and streams may run. */
   pause(cell: Cell, resume: () => void): boolean {
-    if (this.#replying.size > 0 || this.#unpaused.has(cell)) return false;
+    if (this.#replying.size > 0 || this.#unpaused.has(cell) || this.scope.isStuck?.()) return false;
     this.#paused.push([cell, resume]);
     this.#standstillTimer ??= this.scope.runtime.clock.schedule(STANDSTILL_MS, () => this.#checkForStandstill());
     return true;
@@ -130,7 +135,7 @@ export class Finishing {
   }
 
   get #isIdle(): boolean {
-    return this.#working.size + this.#asks.size === 0;
+    return this.#working.size + this.#asks.size === 0 && !this.scope.isStuck;
   }
 
   #count(cell: Cell): void {
