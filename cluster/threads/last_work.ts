@@ -10,6 +10,7 @@
 
 import type { ActorSystem } from "../../mod.ts";
 import { Delay, Drain, Finishing, handlerMsOf, runtimeOf, STANDSTILL_MS } from "../../src/actor/spi.ts";
+import type { ClusterNode } from "../node/cluster_node.ts";
 import { SHUTDOWN_TIMEOUT_MS } from "./limits.ts";
 import type { ThreadNode } from "./thread_node.ts";
 
@@ -66,4 +67,16 @@ export async function finishWork(
   pause.end();
   limit.end();
   return { isFinished, leftMs: leftOf(timeoutMs) };
+}
+
+/**
+ * Leaves with timers and streams paused, since the actors stop next. The threads leave together, and a tell to one that
+ * is closing its server would hold up the sender's leave until its timeout.
+ */
+export async function leaveQuietly(system: ActorSystem, node: ClusterNode, timeoutMs: number): Promise<void> {
+  const runtime = runtimeOf(system);
+  const startedAt = runtime.clock.now();
+  const isStuck = (): boolean => runtime.clock.now() - startedAt >= STANDSTILL_MS;
+  const pause = Finishing.begin({ runtime, askTimeoutMs: Infinity, isFinal: true, isStuck })!;
+  await node.leave({ timeout: timeoutMs }).finally(() => pause.end());
 }
