@@ -22,7 +22,6 @@ const DURABLE_PARTS: readonly string[] = [
   "src/entities/mod.js",
   "src/entities/entities.js",
   "src/entities/caller/caller.js",
-  "src/store/memory/mod.js",
   "src/store/postgres/mod.js",
   "src/workflow/api/declare.js",
 ];

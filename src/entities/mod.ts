@@ -89,6 +89,7 @@ export type {
   ScheduleStatus,
 } from "../workflow/schedule/schedule.ts";
 export type { EntityNode } from "../sharding/protocol/peers.ts";
+export { MemoryStore, type MemoryStoreOptions } from "../store/memory/store.ts";
 export { SqliteStore, type SqliteStoreOptions } from "../store/sqlite/store.ts";
 export type { Compaction, CompactOptions } from "../store/compaction.ts";
 export type { ProgressOptions, Store, StoredProjection } from "../store/store.ts";

@@ -71,5 +71,8 @@ async function testProcess(project: Project, env: string): Promise<void> {
   const closed = await project.sh(`${env}\n{ ${cinema} show order 2 --full || echo $? >&2; } | head -c 1 >/dev/null`);
   assertEquals(closed, "141");
   assertMatch(await project.sh(`${env}\n${cinema} show order 2 --json | wc -c`), /^100\d{3}$/);
-  assertMatch(await project.sh(`${env}\n${cinema} retry order 2; ${cinema} cancel order 2`), /^Retried .*\nCancelled /);
+  assertMatch(
+    await project.sh(`${env}\n${cinema} retry order 2; ${cinema} cancel order 2`),
+    /^Retried .*\nStatus now: .*\nCancelled /,
+  );
 }

@@ -9,6 +9,7 @@ import type { EntityNode } from "../../sharding/protocol/peers.ts";
 import type { Store } from "../../store/store.ts";
 import { platform } from "./server_platform.ts";
 import type { StoreLocation } from "./store_location.ts";
+import { MemoryStore } from "../../store/memory/store.ts";
 
 /** Options for {@linkcode Entities.open} with a path or a URL. */
 export interface OpenOptions {
@@ -52,11 +53,6 @@ export type OpenReplica = (url: string, opening: PendingOpen) => Promise<void>;
 /** Opens the store, the node if there is one, and the entities. */
 export async function openParts(where: StoreLocation, opening: PendingOpen): Promise<void> {
   if (where.is === "postgres") return await (await platform.loadReplica())(where.url, opening);
-  const store = opening.parts.use(await (where.is === "memory" ? openMemory() : platform.openSqlite(where.path)));
+  const store = opening.parts.use(where.is === "memory" ? new MemoryStore() : await platform.openSqlite(where.path));
   await opening.openEntities({ store });
-}
-
-async function openMemory(): Promise<Store & AsyncDisposable> {
-  const { MemoryStore } = await import("./memory.ts");
-  return new MemoryStore();
 }
