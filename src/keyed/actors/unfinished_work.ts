@@ -11,6 +11,7 @@ import { refuseOutsiders } from "../../actor/runtime/life/drain.ts";
 import { STARTS_AFTER } from "../../actor/runtime/life/durable_hooks.ts";
 import type { Cell } from "../../actor/runtime/life/cell.ts";
 import { endIfTimeFreezes, Finishing } from "../../actor/runtime/life/finishing.ts";
+import { withoutRestarts } from "../../actor/supervision.ts";
 import { STOP_TIMEOUT_MS } from "../../base/limits.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 
@@ -32,6 +33,9 @@ export function finishWork(cell: Cell, closeMs: number, isMove: boolean): Promis
   // A move must not depend on real time in a simulation.
   if (!isMove) endIfTimeFreezes(finishing);
   refuseOutsiders(cell);
+  // If this node is the cause of a failure, restarts would fail each queued ask, which the next owner could answer.
+  const { strategy } = cell.options;
+  if (strategy !== undefined) cell.options = { ...cell.options, strategy: withoutRestarts(strategy) };
   return waitForWork(cell, finishing, closeMs).finally(() => finishing.end());
 }
 

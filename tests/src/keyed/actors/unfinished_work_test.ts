@@ -1,11 +1,11 @@
 // An actor by key finishes its work before it moves or closes. In virtual time.
 
 import { assertEquals } from "@std/assert";
-import { ActorSystem, ask, type ContextOf, LateReply, MethodActor, tell } from "../../../../mod.ts";
+import { ActorSystem, ask, type ContextOf, LateReply, MethodActor, SupervisorStrategy, tell } from "../../../../mod.ts";
 import { Entities, entity } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { test } from "../../../support/pure.ts";
-import { type Fleet, type Member, testBoth, testWithoutStore } from "../../sharding/exclusive/fleet.ts";
+import { type Fleet, Lists, type Member, testBoth, testWithoutStore } from "../../sharding/exclusive/fleet.ts";
 
 class Helper extends MethodActor {
   async work({ ms, done }: { ms: number; done: () => Promise<unknown> }, ctx: ContextOf<Helper>): Promise<void> {
@@ -121,4 +121,13 @@ test("a close does not wait for work on a clock that the test no longer advances
   const cart = ask(entities.at(Carts, "ada"));
   await cart.pipe({ ms: 1_000 });
   await entities.close();
+});
+
+testWithoutStore("an actor that fails while it finishes its work does not restart", async (fleet) => {
+  const old = await fleet.start("old", { strategy: SupervisorStrategy.restart(10, 60_000) });
+  const list = tell(old.entities.at(Lists, "a"));
+  await fleet.sim.run(list.add({ item: "x", ms: 1_000 }).then(() => list.fail()));
+  await fleet.start("next", {});
+  await fleet.stop(old);
+  assertEquals(fleet.lives.map(({ stopReason }) => stopReason), ["failed"]);
 });
