@@ -145,8 +145,7 @@ Deno.test("a cancel through the inbox warns if the workflow's history does not m
     await parcel.retry();
     await until(async () => (await parcel.history())?.held);
   });
-  assertMatch(
-    await ok(cinema(`cancel parcel 1 --db ${urlOf(schema)}`)),
-    /^Queued .* but it is held.*\n.*Deploy the code/,
-  );
+  const { code, out } = await cinema(`cancel parcel 1 --db ${urlOf(schema)}`);
+  assertMatch(out, /^Queued .* but it is held.*\n.*Deploy the code/);
+  assertEquals(code, 1);
 });

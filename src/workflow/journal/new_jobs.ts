@@ -27,6 +27,7 @@ import type { Turn } from "../../store/turn.ts";
 import { USED_KEY_PAUSE_MS } from "../limits.ts";
 import { Journal } from "./journal.ts";
 import type { JournalHost } from "./turn.ts";
+import { runOutside } from "../../base/platform/async_context.ts";
 
 /** What the starts of one kind in one shard need. */
 interface NewJobsOptions {
@@ -50,6 +51,13 @@ export class NewJobs implements StartShortcut {
   }
 
   start(entityId: string, message: AnyMessage, options: EntitySendOptions = {}): Promise<unknown> | undefined {
+    let reply: Promise<unknown> | undefined;
+    // As in the journal, the functions of the queue's options must not see the caller's async context.
+    runOutside(() => reply = this.#start(entityId, message, options));
+    return reply;
+  }
+
+  #start(entityId: string, message: AnyMessage, options: EntitySendOptions): Promise<unknown> | undefined {
     const { shard, runtime } = this.#options;
     const { timeout = runtime.askTimeoutMs, signal } = options;
     const isPlain = !(message instanceof Delivery) && typeof timeout === "number" && timeout > 0 && !signal?.aborted;

@@ -8,7 +8,9 @@ import { type ThreadContext, type ThreadModule, threadModule } from "../../../cl
 import { type Protocol, protocol } from "../../../remote/mod.ts";
 
 interface Data {
-  /** An actor's interval, which also tells the next thread, or a server that is open until its thread disposes of it. */
+  /**
+   * An actor's interval, which also tells the next thread, or a server that is open until its thread disposes of it.
+   */
   readonly source: "intervals" | "requests";
   /** For each thread, how often its actor has worked. */
   readonly turns: Int32Array;
