@@ -22,8 +22,8 @@ const POLL_MS = 250;
  * Closes an actor to outsiders, and waits for its work. Resolves with what is left of the actor's `stopTimeout`, if it
  * has one. Returns undefined if there is no work.
  *
- * The wait takes half of `stopTimeout` and of `closeMs` at most. By default, it ends 2.5 s after the backlog, so that
- * the asks which wait for the move do not time out.
+ * The wait ends 2.5 s after the backlog, so that the asks which wait for the move do not time out. It takes half of
+ * `stopTimeout` and of `closeMs` at most.
  */
 export function finishWork(cell: Cell, closeMs: number, isMove: boolean): Promise<number | undefined> | undefined {
   const { runtime } = cell;
@@ -41,19 +41,18 @@ export function finishWork(cell: Cell, closeMs: number, isMove: boolean): Promis
 
 async function waitForWork(cell: Cell, finishing: Finishing, closeMs: number): Promise<number | undefined> {
   const { mailbox, options: { stopTimeout = Infinity }, runtime: { clock } } = cell;
-  const isTimed = stopTimeout !== Infinity;
   const backlogEnd = mailbox.taken + cell.queued;
   // As in a stop, the time begins when the actor is allowed to start.
   await cell.options[STARTS_AFTER]?.();
   const startedAt = clock.now();
   const latestAt = startedAt + Math.min(stopTimeout, closeMs) / 2;
-  let endsAt = isTimed ? latestAt : Math.min(latestAt, startedAt + STOP_TIMEOUT_MS / 2);
+  let endsAt = Math.min(latestAt, startedAt + STOP_TIMEOUT_MS / 2);
   while (!finishing.hasEnded && !cell.isStopping && clock.now() < endsAt) {
     await waitAtMost(clock, Math.ceil(Math.min(POLL_MS, endsAt - clock.now())), finishing.done);
     // A stop ends the backoff, and passes the mailbox to the key's next actor.
     if (cell.loop.incarnation === undefined) break;
     const hasBacklog = mailbox.taken - (cell.isBusy ? 1 : 0) < backlogEnd;
-    if (hasBacklog && !isTimed) endsAt = Math.min(latestAt, clock.now() + STOP_TIMEOUT_MS / 2);
+    if (hasBacklog) endsAt = Math.min(latestAt, clock.now() + STOP_TIMEOUT_MS / 2);
   }
-  return isTimed ? Math.max(0, startedAt + stopTimeout - clock.now()) : undefined;
+  return stopTimeout === Infinity ? undefined : Math.max(0, startedAt + stopTimeout - clock.now());
 }

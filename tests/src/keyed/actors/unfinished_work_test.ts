@@ -86,13 +86,14 @@ testBoth("a move waits for the work that the last message of a long backlog star
   assertEquals(await move(fleet, old), ["x", "piped"]);
 });
 
-testBoth("a longer stopTimeout gives the work more time", async (fleet) => {
+testBoth("a move waits for the work after a long backlog also if the kind has a stopTimeout", async (fleet) => {
   const old = await startOld(fleet, 30_000);
-  await fleet.sim.run(ask(cartOf(old)).pipe({ ms: 10_000 }));
+  await fleet.sim.run(tell(cartOf(old)).block({ ms: 8_000 }));
+  await fleet.sim.run(tell(cartOf(old)).pipe({ ms: 2_000 }));
   assertEquals(await move(fleet, old, 30_000), ["x", "piped"]);
 });
 
-for (const [stopTimeout, timeout] of [[], [1_000], [Infinity], [undefined, 1_000]]) {
+for (const [stopTimeout, timeout] of [[], [1_000], [30_000], [Infinity], [undefined, 1_000]]) {
   const limits = `stopTimeout ${stopTimeout}, close timeout ${timeout}`;
   testBoth(`endless work costs neither the state nor a waiting ask (${limits})`, async (fleet) => {
     const old = await startOld(fleet, stopTimeout);
