@@ -9,9 +9,10 @@
  */
 
 import type { ActorSystem } from "../../mod.ts";
-import { Delay, Drain, Finishing, handlerMsOf, runtimeOf, STANDSTILL_MS } from "../../src/actor/spi.ts";
+import { Delay, Drain, handlerMsOf, runtimeOf } from "../../src/actor/spi.ts";
 import type { ClusterNode } from "../node/cluster_node.ts";
 import { SHUTDOWN_TIMEOUT_MS } from "./limits.ts";
+import { SourcePause } from "./source_pause.ts";
 import type { ThreadNode } from "./thread_node.ts";
 
 /** The share of the timeout of a shutdown that the work of the actors may take. */
@@ -45,19 +46,19 @@ export async function finishWork(
   // Another thread may be blocked, and this one needs the other half of the time to stop.
   const limit = new Delay(clock, timeoutMs / 2);
   const chatterMs = (timeoutMs === Infinity ? SHUTDOWN_TIMEOUT_MS : timeoutMs) / 2;
-  let previous = { at: startedAt, turns: -1, writes: -1 };
+  // Timers and streams pause also while this thread waits for the others, or they would make work for each round.
+  const pause = new SourcePause(system, handlerMsOf(timeoutMs));
+  let previous = { turns: -1, writes: -1 };
   const runRound = async (round: number): Promise<boolean> => {
     const { turns, writes } = previous;
-    previous = { at: clock.now(), turns: scheduler.turns, writes: node.writesToWorkers };
+    previous = { turns: scheduler.turns, writes: node.writesToWorkers };
+    pause.noteProgress();
     await node.flush();
     // Actors may tell each other for ever. But a backlog gets enough rounds to pass through all threads.
     const isChatter = leftOf(chatterMs) === 0 && round > threadCount;
     return await rounds.end(previous.turns === turns || node.writesToWorkers === writes || isChatter);
   };
 
-  // Timers and streams pause also while this thread waits for the others, or they would make work for each round.
-  const isStuck = (): boolean => clock.now() - previous.at >= STANDSTILL_MS;
-  const pause = Finishing.begin({ runtime, askTimeoutMs: handlerMsOf(timeoutMs), isFinal: true, isStuck })!;
   let isFinished = await finishOwnWork();
   let isOver = false;
   for (let round = 1; isFinished && !isOver; round++) {
@@ -74,9 +75,6 @@ export async function finishWork(
  * is closing its server would hold up the sender's leave until its timeout.
  */
 export async function leaveQuietly(system: ActorSystem, node: ClusterNode, timeoutMs: number): Promise<void> {
-  const runtime = runtimeOf(system);
-  const startedAt = runtime.clock.now();
-  const isStuck = (): boolean => runtime.clock.now() - startedAt >= STANDSTILL_MS;
-  const pause = Finishing.begin({ runtime, askTimeoutMs: Infinity, isFinal: true, isStuck })!;
+  const pause = new SourcePause(system, Infinity);
   await node.leave({ timeout: timeoutMs }).finally(() => pause.end());
 }

@@ -29,11 +29,6 @@ export interface Scope {
   readonly askTimeoutMs: number;
   /** Whether the actors stop afterwards. */
   readonly isFinal: boolean;
-  /**
-   * Given if the phase waits for work elsewhere, and so lasts until `end` is called. Says whether that work stands
-   * still. It may then depend on a timer or a stream here.
-   */
-  readonly isStuck?: () => boolean;
 }
 
 /** The part of the incarnation by which a drain pauses a timer or a stream. */
@@ -66,10 +61,10 @@ export class Finishing {
 
   /** Begins the phase; returns undefined if no actor has work. */
   static begin(scope: Scope): Finishing | undefined {
-    return scope.isStuck || someCell(scope, (cell) => hasWork(cell, scope)) ? new Finishing(scope) : undefined;
+    return someCell(scope, (cell) => hasWork(cell, scope)) ? new Finishing(scope) : undefined;
   }
 
-  private constructor(scope: Scope) {
+  protected constructor(scope: Scope) {
     this.scope = scope;
     const all = scope.runtime.finishings ??= new Map();
     all.set(scope.root, [...all.get(scope.root) ?? [], this]);
@@ -99,7 +94,7 @@ export class Finishing {
   update(cell: Cell): void {
     this.#count(cell);
     for (const asker of this.#askers.splice(0)) if (this.#working.has(asker)) this.#count(asker);
-    if (this.#isIdle && this.#state === "waiting") this.#confirm();
+    if (this.isIdle && this.#state === "waiting") this.#confirm();
   }
 
   /** Counts an ask whose handler has returned a `LateReply`, or that has settled since. */
@@ -113,7 +108,7 @@ export class Finishing {
 
   /** Keeps `resume` for later, unless timers and streams may run. */
   pause(cell: Cell, resume: () => void): boolean {
-    if (this.#replying.size > 0 || this.#unpaused.has(cell) || this.scope.isStuck?.()) return false;
+    if (this.#replying.size > 0 || this.#unpaused.has(cell)) return false;
     this.#paused.push([cell, resume]);
     this.#standstillTimer ??= this.scope.runtime.clock.schedule(STANDSTILL_MS, () => this.#checkForStandstill());
     return true;
@@ -134,8 +129,9 @@ export class Finishing {
     this.#done.resolve(isFinished);
   }
 
-  get #isIdle(): boolean {
-    return this.#working.size + this.#asks.size === 0 && !this.scope.isStuck;
+  /** Whether no work is left, as far as it was counted. */
+  protected get isIdle(): boolean {
+    return this.#working.size + this.#asks.size === 0;
   }
 
   #count(cell: Cell): void {
@@ -171,9 +167,9 @@ export class Finishing {
     await this.scope.runtime.clock.yield();
     if (this.#state !== "confirming") return;
     this.#state = "waiting";
-    if (!this.#isIdle) return;
+    if (!this.isIdle) return;
     for (const cell of cellsOf(this.scope)) this.#count(cell);
-    if (this.#isIdle) this.end(true);
+    if (this.isIdle) this.end(true);
   }
 }
 
