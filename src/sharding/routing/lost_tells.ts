@@ -10,7 +10,9 @@
  * @module
  */
 
-import type { Reports } from "../../actor/runtime/reporting/reports.ts";
+import type { ActorRef } from "../../actor/addr.ts";
+import { occurrenceOfFailure } from "../../actor/runtime/reporting/occurrences.ts";
+import { type Drop, failureOfDrops, type Reports } from "../../actor/runtime/reporting/reports.ts";
 import { OwnerLostError } from "../../keyed/errors.ts";
 import { sendResultOfError, type ShardTask } from "./shard_task.ts";
 
@@ -31,7 +33,11 @@ export type LossReason = keyof typeof EXPLANATIONS;
 /** Logs a lost tell. It is not passed to `onUnobservedFailure`, which may end the process. */
 export function logLostTell(reports: Reports, task: ShardTask, reason: LossReason, cause: unknown): void {
   const { entityId, messageType } = task;
-  reports.logDrop(`/${entityId}`, { reason, messageType, because: EXPLANATIONS[reason], cause });
+  const id = `/${entityId}`;
+  const drop: Drop = { reason, messageType, because: EXPLANATIONS[reason], cause };
+  // The log reads only the id of an address.
+  const describe = () => occurrenceOfFailure(failureOfDrops({ id } as ActorRef<never>, drop, 1)).describe();
+  reports.logOccurrence({ code: "tells-dropped", place: drop.because, variant: id, lost: 1, describe });
 }
 
 /** Logs a tell whose attempt has thrown. A timeout is left out, because the tell may still arrive. */

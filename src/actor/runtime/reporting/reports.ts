@@ -14,7 +14,7 @@ import { runOutside } from "../../../base/platform/async_context.ts";
 import { callAtExit, callNow } from "../../../base/platform/at_exit.ts";
 import { type FailureNotes, occurrenceOf, occurrenceOfFailure } from "./occurrences.ts";
 import type { OutageLog } from "./outage_log.ts";
-import { Repeats } from "./repeats.ts";
+import { type Occurrence, Repeats } from "./repeats.ts";
 import { UNKNOWN_ACTOR } from "./unknown_actor.ts";
 import { virtualTimes } from "../../../base/waiting/virtual_time.ts";
 
@@ -91,11 +91,9 @@ export class Reports {
     this.#openLog().add(occurrenceOfFailure(failure, notes));
   }
 
-  /** Logs a dropped tell to the actor with this id, or counts it as a repeat. It does not go to `onFailure`. */
-  logDrop(id: string, drop: Drop): void {
-    // The log reads only the id of an address.
-    const describe = () => occurrenceOfFailure(failureOfDrops({ id } as ActorRef<never>, drop, 1)).describe();
-    this.#openLog().add({ code: "tells-dropped", place: drop.because, variant: id, lost: 1, describe });
+  /** Logs an occurrence, or counts it as a repeat. It does not go to `onFailure`. */
+  logOccurrence(occurrence: Occurrence): void {
+    this.#openLog().add(occurrence);
   }
 
   /** Reports a failure in a microtask, so that an error in the callback cannot interrupt the runtime. */
@@ -198,7 +196,8 @@ export class Reports {
   }
 }
 
-function failureOfDrops(addr: ActorRef<never>, first: Drop, count: number): UnobservedFailure {
+/** The failure that reports `count` dropped tells, with `first` as the example. */
+export function failureOfDrops(addr: ActorRef<never>, first: Drop, count: number): UnobservedFailure {
   const dropped = { count, reason: first.reason };
   return { addr, reason: "failed", error: droppedError(first, count), isFatal: false, dropped };
 }
