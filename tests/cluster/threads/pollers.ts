@@ -1,5 +1,5 @@
 /**
- * A thread module whose actors never run out of work, although each has gaps.
+ * A thread module whose actors have an interval, which also tells the next thread.
  * @module
  */
 
@@ -7,14 +7,8 @@ import { type ContextOf, type MessagesOf, MethodActor } from "../../../mod.ts";
 import { type ThreadContext, type ThreadModule, threadModule } from "../../../cluster/threads/mod.ts";
 import { type Protocol, protocol } from "../../../remote/mod.ts";
 
-interface Data {
-  /**
-   * An actor's interval, which also tells the next thread, or a server that is open until its thread disposes of it.
-   */
-  readonly source: "intervals" | "requests";
-  /** For each thread, how often its actor has worked. */
-  readonly turns: Int32Array;
-}
+/** For each thread, how often its actor has worked. */
+type Data = Int32Array;
 
 class Poller extends MethodActor {
   readonly #thread: ThreadContext<Data>;
@@ -25,7 +19,7 @@ class Poller extends MethodActor {
   }
 
   override started(ctx: ContextOf<Poller>): void {
-    if (this.#thread.data.source === "intervals") ctx.runInterval(50, { type: "poll" });
+    ctx.runInterval(50, { type: "poll" });
   }
 
   async poll(_: object, ctx: ContextOf<Poller>): Promise<void> {
@@ -35,20 +29,14 @@ class Poller extends MethodActor {
   }
 
   work(): void {
-    Atomics.add(this.#thread.data.turns, this.#thread.index, 1);
+    Atomics.add(this.#thread.data, this.#thread.index, 1);
   }
 }
 
 const Polling: Protocol<MessagesOf<Poller>> = protocol(Poller, ["poll", "work"]);
 
 export const Pollers: ThreadModule<Data> = threadModule<Data>(import.meta.url, (thread) => {
-  const { data, index, node, system, use } = thread;
+  const { index, node, system } = thread;
   const poller = system.spawn(() => new Poller(thread));
   node.register(`poller-${index}`, poller, Polling);
-  if (data.source !== "requests") return;
-  let isOpen = true;
-  use({ [Symbol.dispose]: () => isOpen = false });
-  (async () => {
-    for (; isOpen; await system.clock.yield()) poller.doSend({ type: "work" });
-  })();
 });
