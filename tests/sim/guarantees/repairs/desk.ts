@@ -18,6 +18,8 @@ import type { Mishap } from "./plan.ts";
 /** The ways in which a call can end without a result. It is `"unknown"` also if the caller's process has died. */
 export type Failure = "rejected" | "not-delivered" | "unknown";
 
+const UNREAD_CHILD = "cannot be read, so the fork might run it twice";
+
 export interface Call {
   /** The public method, as in `"WorkflowRef.skip"`. */
   readonly method: string;
@@ -82,7 +84,8 @@ export class Desk {
       return end.result;
     }
     const { error } = end;
-    if (error instanceof Rejection) return "rejected";
+    // A fork that cannot reach a child has done nothing, and may be tried again.
+    if (error instanceof Rejection) return error.message.includes(UNREAD_CHILD) ? "not-delivered" : "rejected";
     if (!(error instanceof MessageError) || this.#isGraceful(sentAt)) {
       history.violate("a repair fails only in a fault", `${method} as ${id}: ${error}`, subject);
     }
