@@ -17,12 +17,12 @@ Deno.test("the tasks and files that the commands of the README, the tests and th
 });
 
 // examples_test.ts runs the commands that `readCommands` finds, or names the slow suite that does.
-Deno.test("each row of examples/README.md has a command that is tested, or points to a README", async () => {
+Deno.test("each row of examples/README.md has a command that is tested, points to a README, or is to be copied", async () => {
   const tested = [...(await readCommands()).values()].flat().map((args) => `deno run ${args.join(" ")}`);
   for (const row of (await readText("examples/README.md")).match(/^\| \[.*/gm)!) {
     const cell = row.split("|").at(-2)!;
     const commands = Array.from(cell.matchAll(/`(.*?)`/g), ([, command]) => command!);
-    if (commands.length === 0) {
+    if (commands.length === 0 && !cell.includes("to copy")) {
       assert(cell.includes("see its README") && isThere(`examples/${/\((.*?)\)/.exec(row)![1]}/README.md`), row);
     }
     for (const command of commands) {

@@ -1,5 +1,5 @@
 /**
- * Replaces the library's limits through the import map, so that a law can change which values count as large.
+ * Replaces the library's limits through the import map, so that a law can change how soon work is retried.
  * @module
  */
 
@@ -9,11 +9,3 @@ export * from "../../../src/keyed/limits.ts";
 
 /** A copy that a law can change. A scope of the import map keeps the original for the default back-off of steps. */
 export const RETRY: typeof real.RETRY = { ...real.RETRY };
-
-export let LARGE_LENGTH: number = real.LARGE_LENGTH;
-
-/** Changes `LARGE_LENGTH` until the result is disposed of. */
-export function overrideLargeLength(length: number): Disposable {
-  LARGE_LENGTH = length;
-  return { [Symbol.dispose]: () => void (LARGE_LENGTH = real.LARGE_LENGTH) };
-}

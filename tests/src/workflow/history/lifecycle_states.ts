@@ -174,7 +174,11 @@ export class Scene {
 
   async reachState({ hasParent }: Pick<Request, "hasParent">): Promise<void> {
     const { queue, isUnstarted, after = [] } = this.#state;
-    if (queue !== undefined) await this.entities.at(Orders, "earlier").start("bob");
+    if (queue !== undefined) {
+      await this.entities.at(Orders, "earlier").start("bob");
+      // It must have its slot, because groups that wait together take turns in any order.
+      await this.clock.advance(0);
+    }
     if (!isUnstarted) await (hasParent ? this.parent.start(null) : this.order.start("ada"));
     await this.clock.advance(MOMENT_MS);
     for (const request of after) {
