@@ -124,7 +124,7 @@ for (const work of ["charge", "refund"]) {
 }
 
 shopTest(
-  "an undo that a durable actor has rejected stays held after retry(), and is repaired by hand",
+  "an undo that a durable actor has rejected asks again after retry()",
   async (shop) => {
     class Wallet extends DurableMethodActor<object> {
       takeBack(): void {
@@ -141,14 +141,10 @@ shopTest(
     const order = shop.entities.at(Orders, "17");
     shop.errors.set("take back", new Rejection("There is not enough money"));
     await shop.settle(order.start());
+    assertEquals((await shop.settle(order.status())).kind, "held");
     shop.errors.clear();
     await shop.settle(order.retry());
-    assertEquals((await shop.settle(order.status())).kind, "held");
-
-    await shop.settle(order.pause());
-    await shop.settle(ask(shop.entities.at(Wallets, "payee")).takeBack());
-    await shop.settle(order.skip("pay", undefined, { isUndo: true }));
-    await shop.settle(order.resume());
+    assertEquals((await shop.settle(order.status())).kind, "undone");
     assertEquals(shop.effects, ["charge", "pay", "take back", "refund"]);
   },
 );
