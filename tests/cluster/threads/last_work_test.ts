@@ -1,5 +1,6 @@
 // The rounds of one thread's shutdown, with the other threads scripted. In virtual time.
 
+import "../../support/dirty_buffers.ts";
 import { assertEquals, assertGreater } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, MethodActor } from "../../../mod.ts";
 import { finishWork } from "../../../cluster/threads/last_work.ts";
