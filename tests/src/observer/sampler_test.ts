@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { LagMeter } from "../../../src/actor/runtime/reporting/lag_meter.ts";
-import { InspectedView } from "../../../src/observer/durable_view.ts";
+import { DurableStoresView } from "../../../src/observer/durable_view.ts";
 import { Sampler } from "../../../src/observer/sampler.ts";
 import type { ObserverState } from "../../../src/observer/state.ts";
 import { Troubles } from "../../../src/observer/troubles.ts";
@@ -16,7 +16,7 @@ function make({ system, clock }: Stage): { look: () => ObserverState; glance: ()
   const troubles = new Troubles(() => {});
   inspection.listenForTroubles(troubles);
   const lag = new LagMeter(clock);
-  const durable = new InspectedView(new DurableStores(), clock);
+  const durable = new DurableStoresView(new Inspected(), clock);
   const sampler = new Sampler({ name: "shop", inspection, troubles, lag, cluster: undefined, durable, clock });
   return { look: () => JSON.parse(sampler.look()), glance: () => JSON.parse(sampler.glance()), lag };
 }
@@ -88,7 +88,7 @@ Deno.test("Sampler.look reports a zero rate for an actor omitted from the previo
   let shown: object[] = [];
   const inspection = { topLevel: () => shown, topLevelCount: 1, living: 1, turns: 0 } as unknown as Inspection;
   const troubles = new Troubles(() => {});
-  const durable = new InspectedView(new DurableStores(), clock);
+  const durable = new DurableStoresView(new Inspected(), clock);
   const sampler = new Sampler({
     name: "",
     inspection,
