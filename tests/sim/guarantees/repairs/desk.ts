@@ -84,8 +84,10 @@ export class Desk {
       return end.result;
     }
     const { error } = end;
-    // A fork that cannot reach a child has done nothing, and may be tried again.
-    if (error instanceof Rejection) return error.message.includes(UNREAD_CHILD) ? "not-delivered" : "rejected";
+    if (error instanceof Rejection) {
+      // In a fault, a fork may not reach a child. It has then done nothing, and may be tried again.
+      return error.message.includes(UNREAD_CHILD) && !this.#isGraceful(sentAt) ? "not-delivered" : "rejected";
+    }
     if (!(error instanceof MessageError) || this.#isGraceful(sentAt)) {
       history.violate("a repair fails only in a fault", `${method} as ${id}: ${error}`, subject);
     }
