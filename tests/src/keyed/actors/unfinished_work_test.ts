@@ -3,9 +3,17 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, LateReply, MethodActor, SupervisorStrategy, tell } from "../../../../mod.ts";
 import { Entities, entity } from "../../../../src/durable/mod.ts";
+import { LEASE_MS } from "../../../../src/keyed/limits.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { test } from "../../../support/pure.ts";
-import { type Fleet, Lists, type Member, testBoth, testWithoutStore } from "../../sharding/exclusive/fleet.ts";
+import {
+  type Fleet,
+  Lists,
+  type Member,
+  testBoth,
+  testWithoutStore,
+  testWithStore,
+} from "../../sharding/exclusive/fleet.ts";
 
 class Helper extends MethodActor {
   async work({ ms, done }: { ms: number; done: () => Promise<unknown> }, ctx: ContextOf<Helper>): Promise<void> {
@@ -106,6 +114,15 @@ for (const [stopTimeout, timeout] of [[], [1_000], [30_000], [Infinity], [undefi
     assertEquals(fleet.logged("state-lost"), "");
   });
 }
+
+testWithStore("a move does not wait for work that would end after the node's lease", async (fleet) => {
+  const old = await startOld(fleet, 30_000);
+  await fleet.sim.run(ask(cartOf(old)).pipe({ ms: LEASE_MS + 2_500 }));
+  fleet.sim.partition(["old"], ["store"]);
+  const next = await start(fleet, "next", 30_000);
+  await fleet.sim.advance(2 * LEASE_MS);
+  assertEquals(await fleet.sim.run(ask(cartOf(next)).read()), ["x"]);
+});
 
 testWithoutStore("the last host waits for a late reply when it closes", async (fleet) => {
   const old = await startOld(fleet);
