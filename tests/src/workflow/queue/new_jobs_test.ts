@@ -188,6 +188,25 @@ test("a group function that fails holds a new job, and leaves a used key alone",
   }, { group });
 });
 
+test("a repeated start whose group function fails does not run the code of a held job again", async () => {
+  using _quiet = recordLog();
+  let runs = 0;
+  const code: Code = () => {
+    runs++;
+    throw new TypeError("This bug is intended");
+  };
+  const group = (input: unknown): string => (input as { name: string }).name.trim();
+  await live(code, async (job, clock) => {
+    await job.start({ name: "x" });
+    // The job's journal is unloaded meanwhile.
+    await clock.advance(600_000);
+    const runsBefore = runs;
+    assertEquals(await job.start("again"), false);
+    await clock.advance(100);
+    assertEquals([(await job.status()).kind, runs], ["held", runsBefore]);
+  }, { store: new MemoryStore({ forgets: false }), options: { queue: { limit: 1, group } } });
+});
+
 test("each key starts once while two nodes start it and its shard moves", async () => {
   using _quiet = recordLog();
   await using nodes = new Nodes(new MemoryStore({ shards: 4, forgets: false }));
