@@ -3,7 +3,8 @@
 import "../../support/dirty_buffers.ts";
 import { assertEquals, assertGreater } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, MethodActor } from "../../../mod.ts";
-import { finishWork } from "../../../cluster/threads/last_work.ts";
+import type { ClusterNode } from "../../../cluster/mod.ts";
+import { finishWork, leaveQuietly } from "../../../cluster/threads/last_work.ts";
 import type { ThreadNode } from "../../../cluster/threads/thread_node.ts";
 import { Delay } from "../../../src/actor/spi.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
@@ -63,4 +64,17 @@ test("work that reaches another worker causes further rounds, in which an interv
 
 test("an interval runs again while a round stands still", async () => {
   assertGreater((await shutDown({ roundMs: 2_000 })).ticks, 0);
+});
+
+test("an interval pauses while its thread leaves", async () => {
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock });
+  const server = new Server();
+  await ask(system.spawn(() => server)).request();
+  const node = { leave: () => new Delay(clock, 500).over } as unknown as ClusterNode;
+  const left = leaveQuietly(system, node, TIMEOUT_MS);
+  await clock.advance(499);
+  assertEquals(server.ticks, 0);
+  await clock.advance(1);
+  await left;
 });
