@@ -6,12 +6,17 @@
  */
 
 import postgres from "postgres";
-import { ActorSystem } from "@cinema/cinema";
+import { ActorSystem, setLogger } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
 import { hostShop } from "../shop.ts";
 
 const [id, addr, advertise, seed, database] = Deno.args as [string, string, string, string, string];
+
+// The demo counts the refused orders itself.
+setLogger(({ level, code, message }) => {
+  if (code !== "entities.undone") console[level](message);
+});
 
 async function printTakenShards(entities: Entities): Promise<void> {
   for await (const { kind } of entities.events) if (kind === "shard-taken") console.log(kind);
