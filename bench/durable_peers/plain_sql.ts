@@ -10,7 +10,7 @@ import type { Line, Operations } from "./workloads.ts";
 export type Query = (text: string, values: (string | number)[]) => Promise<Record<string, unknown>[]>;
 
 /** Creates the tables, and returns the operations on them. */
-export async function plainSql(query: Query): Promise<Omit<Operations, `${"job" | "work"}/${string}`>> {
+export async function plainSql(query: Query): Promise<Omit<Operations, `${"job" | "work" | "backlog"}/${string}`>> {
   await query("create table if not exists counter(key text primary key, total integer not null)", []);
   for (const table of ["room", "step"]) {
     await query(`create table if not exists ${table}(key text, n integer, body text, primary key (key, n))`, []);

@@ -75,6 +75,7 @@ const TROUBLES: TroublesDocument = {
 /** What tells the page that there is a store. */
 export const SAMPLE_STORE: DurableState = {
   ...{ stores: [], commitsPerSecond: 0, turnsPerSecond: 0, waiting: 0, recoveries: 0, deliveries: 0 },
+  ...{ waitingCalls: 0, refusedCalls: 0, stuckShards: 0, backlog: 0, parked: 0 },
   ...{ kinds: [], kindsOmitted: 0, projections: [], projectionsOmitted: 0 },
   ...{ workflows: [], workflowsOmitted: 0, troubles: [], troublesTotal: 0 },
 };

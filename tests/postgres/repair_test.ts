@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { delay } from "@std/async";
 import { ActorSystem, ask } from "@cinema/cinema";
-import { type DurableContext, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+import { type DurableContextOf, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
 import { durableStoresOf } from "../../src/entities/spi.ts";
 import { checkHistories } from "../../src/testing/spi.ts";
 import { sharedStoreOf } from "../src/durable/engines.ts";
@@ -23,13 +23,13 @@ Deno.test("An operator repairs failing deliveries, and checkHistories() takes no
   }));
 
 class User extends DurableMethodActor<{ name: string }> {
-  signUp(_: object, ctx: DurableContext) {
+  signUp(_: object, ctx: DurableContextOf<User>): void {
     ctx.runLater(1, { type: "remind" });
   }
-  remind() {
+  remind(): void {
     throw new Error("The mail server refuses the address");
   }
-  erase(_: object, ctx: DurableContext) {
+  erase(_: object, ctx: DurableContextOf<User>): void {
     ctx.delete();
   }
 }

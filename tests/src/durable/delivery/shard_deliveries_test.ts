@@ -40,7 +40,6 @@ function start(stored: { tells: TellRow[]; timers: DueTimer[] }) {
       log.push(`paced ${type}`);
       return deliver();
     },
-    reset() {},
   };
   const shard = {
     clock,

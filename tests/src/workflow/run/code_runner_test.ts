@@ -18,7 +18,6 @@ function page(round: number, length: number, isLast: boolean): Progress {
   return {
     summary: ENDED,
     hasCodeEnded: true,
-    onPassAs: undefined,
     round,
     entries,
     isLast,
