@@ -18,8 +18,7 @@ export async function testCommandLine(project: Project, postgresUrl: string | un
   const page = await read("examples/guide/production/command_line.md");
   const command = COMMANDS[project.runtime.name];
   assertEquals(page.includes(command), true);
-  // npm's warnings about the user's own configuration would mix with the command's output.
-  const sh = (script: string) => project.sh(`cinema() { npm_config_loglevel=error ${command} "$@"; }\n${script}`);
+  const sh = (script: string) => project.sh(`cinema() { ${command} "$@"; }\n${script}`);
   await project.write({
     "orders.ts": blocks(page, "ts")[0]!,
     "service.ts": await read("tests/runtimes/command_line_program.ts"),
