@@ -13,9 +13,9 @@ import { hostShop } from "../shop.ts";
 
 const [id, addr, advertise, seed, database] = Deno.args as [string, string, string, string, string];
 
-// The demo counts the refused orders itself.
-setLogger(({ level, code, message }) => {
-  if (code !== "entities.undone") console[level](message);
+// The demo counts these orders itself.
+setLogger(({ level, message, error }) => {
+  if (!message.includes("Not enough money")) console[level](message, error instanceof Error ? error.stack : "");
 });
 
 async function printTakenShards(entities: Entities): Promise<void> {
