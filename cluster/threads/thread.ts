@@ -7,8 +7,9 @@ import { type Clock, type ClockTimer, queueRealMicrotask, textOf, writeLog } fro
 import type { MemberRecord } from "../membership/member.ts";
 import type { Relayed, ThreadData, ToMain, ToThread } from "./control.ts";
 import { ThreadError, type ThreadErrorCode } from "./errors.ts";
-import { BLOCKED_AFTER_MS, PING_MS, SHUTDOWN_TIMEOUT_MS } from "./limits.ts";
+import { BLOCKED_AFTER_MS, PING_MS } from "./limits.ts";
 import { startWorker, type WorkerHandle } from "./worker.ts";
+import { SHUTDOWN_TIMEOUT_MS, StopDeadline, WAIT_SHARE } from "../../src/actor/spi.ts";
 
 /** The bounds of a thread; see `ThreadsOptions`. */
 export interface ThreadLimits {
@@ -45,6 +46,8 @@ export class Thread {
   isQuiet: boolean | undefined;
   readonly #limits: ThreadLimits;
   readonly #listener: ThreadListener;
+  /** The timeouts that the program has given to the shutdown. */
+  readonly #deadline: StopDeadline;
   readonly #loaded: PromiseWithResolvers<void> = Promise.withResolvers();
   readonly #ready: PromiseWithResolvers<MemberRecord> = Promise.withResolvers();
   readonly #learned: PromiseWithResolvers<void> = Promise.withResolvers();
@@ -63,6 +66,7 @@ export class Thread {
   constructor(data: ThreadData, limits: ThreadLimits, listener: ThreadListener) {
     this.id = data.id;
     this.#limits = limits;
+    this.#deadline = new StopDeadline(limits.clock);
     this.#listener = listener;
     this.#after(limits.startTimeout, () => listener.startTimedOut());
     try {
@@ -125,18 +129,28 @@ export class Thread {
   }
 
   /** Asks the thread to shut down, or terminates it if it is still starting. */
-  stop(timeout: number, drain: boolean): void {
+  stop(timeout: number | undefined, drain: boolean): void {
     if (this.#state !== "running") return this.#end(undefined);
     this.#state = "stopping";
-    this.#after(timeout, () => this.fail("timeout", `did not shut down within ${timeout} ms`));
-    if (!drain) return this.post({ kind: "stop", timeout, drain });
+    // Without a timeout, the thread has the default one, until it reports that it needs more.
+    const timeoutMs = timeout ?? SHUTDOWN_TIMEOUT_MS;
+    this.#after(timeoutMs, () => this.#failAsLate(timeoutMs));
+    const deadline = this.#deadline.limit(timeout ?? Infinity);
+    const post = () => this.post({ kind: "stop", timeout: timeout && deadline.leftMs(), drain });
     // Control messages overtake tells, and a thread whose tells are still on their way would seem to have no work.
-    const { clock } = this.#limits;
-    const endsAt = clock.now() + timeout;
-    const fullMs = (timeout === Infinity ? SHUTDOWN_TIMEOUT_MS : timeout) / 2;
-    this.#listener.flush(fullMs).then(() => {
-      this.post({ kind: "stop", timeout: Math.max(0, endsAt - clock.now()), drain });
-    });
+    if (drain) this.#listener.flush((timeoutMs === Infinity ? SHUTDOWN_TIMEOUT_MS : timeoutMs) * WAIT_SHARE).then(post);
+    else post();
+  }
+
+  /** Shortens the timeout of a thread that is shutting down. */
+  shorten(timeout: number, drain: boolean): void {
+    if (this.#state !== "stopping" || timeout >= this.#deadline.leftMs()) return;
+    this.#deadline.limit(timeout).at(1, () => this.#failAsLate(timeout));
+    this.post({ kind: "stop", timeout, drain });
+  }
+
+  #failAsLate(timeout: number): void {
+    this.fail("timeout", `did not shut down within ${Math.round(timeout)} ms`);
   }
 
   /** Terminates the thread and reports a `ThreadError`. */
@@ -157,6 +171,8 @@ export class Thread {
       case "ready":
         this.#isReady = true;
         return this.#ready.resolve(this.member = message.member);
+      case "deadline":
+        return this.#after(message.timeout, () => this.#failAsLate(message.timeout));
       case "learned":
         return this.#learned.resolve();
       case "pong":
@@ -200,6 +216,7 @@ export class Thread {
     if (!this.isAlive) return;
     this.#state = "ended";
     this.#timer?.cancel();
+    this.#deadline.end();
     this.#closed.resolve(this.#worker?.terminate());
     this.#listener.ended(error);
   }

@@ -26,6 +26,7 @@ export class Logs extends MethodActor {
   }
   follow(_: object, ctx: ContextOf<Logs>): ReadableStream<Uint8Array> {
     return replyStream(ctx, async function* (signal) {
+      signal = AbortSignal.any([signal, ctx.stopping]); // a drain would wait for this endless stream
       const child = spawn("tail", ["-f", "app.log"], { signal, stdio: ["ignore", "pipe", "ignore"] });
       const ended = new Promise((resolve) => child.on("error", resolve).on("close", resolve));
       yield* child.stdout;

@@ -5,7 +5,7 @@
 
 import type { AnyAddr } from "./addr.ts";
 import type { Cell } from "./runtime/life/cell.ts";
-import { hasWork } from "./runtime/life/idle_timer.ts";
+import { isWorking } from "./runtime/life/pending_work.ts";
 import { IdleWait } from "./runtime/sending/idle_wait.ts";
 import { currentSender } from "./runtime/sending/sender.ts";
 import { cellOf, checkTimeout } from "./runtime/sending/sending.ts";
@@ -119,7 +119,7 @@ function findBusy(queue: Cell[]): Cell | undefined {
   return undefined;
 }
 
-/** Whether an actor has work, or a stop or failure that waits for its turn. */
+/** Whether an actor has work, is starting or restarting, or has a stop or failure that waits for its turn. */
 function isUnfinished(cell: Cell): boolean {
-  return cell.terminated === undefined && (cell.loop.isInterrupted || hasWork(cell));
+  return cell.terminated === undefined && (cell.loop.isInterrupted || cell.loop.stage !== "running" || isWorking(cell));
 }

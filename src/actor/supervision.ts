@@ -120,15 +120,6 @@ export function decide(strategy: SupervisorStrategy, failure: Failure, history: 
   return (strategy as unknown as { readonly [DECIDE]: Decide })[DECIDE](failure, history);
 }
 
-/** A strategy that stops an actor where `strategy` would restart it. */
-export function withoutRestarts(strategy: SupervisorStrategy): SupervisorStrategy {
-  const decideOnce: Decide = (failure, history) => {
-    const directive = decide(strategy, failure, history);
-    return directive.kind === "restart" ? STOP : directive;
-  };
-  return { [DECIDE]: decideOnce } as unknown as SupervisorStrategy;
-}
-
 /** What a strategy does about a failure. */
 type Decide = (failure: Failure, history: RestartHistory) => Directive;
 

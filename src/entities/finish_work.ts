@@ -1,16 +1,18 @@
 /**
- * Stage 1 of `keyed/closing.ts`, in which the running steps and async handlers end.
+ * The stage of `keyed/closing.ts`, in which the running steps and async handlers end.
  * @module
  */
 
 import type { ClockTimer } from "../base/clock.ts";
-import { waitAtMost } from "../base/waiting/delay.ts";
+import { runtimeOf } from "../actor/system.ts";
+import { watchFrozenTime } from "../base/waiting/frozen_time.ts";
 import { HEARTBEAT_MS } from "../keyed/limits.ts";
 import type { EntitiesCore } from "./core.ts";
+import type { StepsWait } from "./keyed/closing.ts";
 
 /** Waits for running steps and async handlers, while the actors that they may call still reply. */
-export async function finishWork(core: EntitiesCore, timeoutMs: number): Promise<void> {
-  const { home, eventLoop, system: { clock } } = core;
+export async function finishWork(core: EntitiesCore, { over, isDefault }: StepsWait): Promise<"over" | "frozen"> {
+  const { home, eventLoop, deadline, system, system: { clock } } = core;
   let retireTimer: ClockTimer | undefined;
   // Retry the move periodically, because the replica that replaces this one may not have joined yet.
   const retire = (): void => {
@@ -24,6 +26,12 @@ export async function finishWork(core: EntitiesCore, timeoutMs: number): Promise
     !kinds.keys().some((kind) => home.hasSuccessor?.(kind))
   );
   const handlers = Promise.all(shardsWithoutSuccessor.map(({ asyncTurns }) => asyncTurns.ended()));
-  await Promise.all([core.drainSteps(timeoutMs), waitAtMost(clock, timeoutMs, handlers)])
-    .finally(() => retireTimer?.cancel());
+  const frozen = Promise.withResolvers<"frozen">();
+  const stopWatching = isDefault ? watchFrozenTime(runtimeOf(system), () => frozen.resolve("frozen")) : undefined;
+  deadline.awaited = "running steps and async handlers";
+  const ended = Promise.race([Promise.all([core.drainSteps(), handlers]), over]).then(() => "over" as const);
+  return await Promise.race([ended, frozen.promise]).finally(() => {
+    stopWatching?.();
+    retireTimer?.cancel();
+  });
 }

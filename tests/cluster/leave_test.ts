@@ -207,7 +207,9 @@ Deno.test("callers wait for a leaving node as long as its timeout, and 10 s if i
     await cluster.clock.advance(lastsMs - 500);
     cluster.gates.open("go");
     assertEquals(await cluster.run(slow), "go");
-    await cluster.run(Promise.all([left, lost]), 1_000);
+    await cluster.run(lost, 1_000);
+    cluster.gates.open("never");
+    await cluster.run(left, 1_000);
   }
 });
 

@@ -108,10 +108,6 @@ export class LazyShard implements LocalShard {
     return this.#runningShard?.forwardingDone;
   }
 
-  get forwardingTo(): string | undefined {
-    return this.#runningShard?.forwardingTo;
-  }
-
   async operate(entityId: string, operation: Operation, options?: SendOptions): Promise<unknown> {
     this.#operationsInFlight++;
     try {

@@ -70,11 +70,6 @@ export class ShardedProjection implements Projection {
     return this.#spec.kind;
   }
 
-  /** Whether the consumer is processing a batch. */
-  get isBusy(): boolean {
-    return this.#batchPermits.size > 0;
-  }
-
   /** The status of a failing shard, if any; otherwise the highest id delivered on this node. */
   get status(): ProjectionStatus {
     const all = [...this.#shardProjections.keys()].map(({ status }) => status);

@@ -41,7 +41,7 @@ export interface OpenOptions {
 export interface PendingOpen {
   readonly options: OpenOptions;
   readonly system: ActorSystem;
-  /** Resources to close in reverse order after the entities, or if opening fails. The system closes last. */
+  /** Resources to close in reverse order after the entities, or if opening fails. */
   readonly parts: AsyncDisposableStack;
   /** Opens the entities, and returns the deadline that their `close` will set. Call it once. */
   openEntities(on: { readonly store: Store; readonly node?: EntityNode }): Promise<CloseDeadline>;

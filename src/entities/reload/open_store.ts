@@ -27,7 +27,7 @@ export interface OpenStore {
   /** If the installed projection is only a placeholder, returns a proxy for the one that is really running. */
   projectionFor?(installed: Projection): Projection;
   /** Closes a generation that its owner no longer needs. */
-  close(generation: Generation, timeoutMs: number): Promise<void>;
+  close(generation: Generation, timeoutMs: number | undefined): Promise<void>;
 }
 
 /**

@@ -26,7 +26,6 @@ import { throwWithOwnClass, withOwnClasses } from "./value_transfer.ts";
 import { DuplicateDeclarationCheck } from "./declared_twice.ts";
 import { ForwardedFeeds } from "./forwarded_feeds.ts";
 import type { Generation } from "./generation.ts";
-import { CLOSING_STEPS_MS } from "../keyed/closing.ts";
 import type { OpenStore } from "./open_store.ts";
 
 /** The operations that only wait for a workflow, possibly forever. They are reissued after a hot reload. */
@@ -98,7 +97,8 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
     this.#duplicateCheck.check(kind);
   }
 
-  close(timeoutMs: number = CLOSING_STEPS_MS): Promise<void> {
+  close(timeoutMs?: number): Promise<void> {
+    if (this.#closing !== undefined) this.#ownGeneration.close(timeoutMs);
     return this.#closing ??= this.#openStore.close(this.#ownGeneration, timeoutMs).finally(() =>
       this.#isReleased = true
     );

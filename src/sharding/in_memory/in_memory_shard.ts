@@ -70,10 +70,6 @@ export class InMemoryShard implements LocalShard {
     return this.#context.features.operate(this.actors, entityId, operation, options);
   }
 
-  get isBusy(): boolean {
-    return this.#period.actors.isAnyRunning;
-  }
-
   async close(): Promise<void> {
     if (this.#lease.hasHost?.()) this.actors.closeReason = "moved";
     this.forwardingDone ??= this.#period.end();

@@ -29,6 +29,7 @@ import { BACKGROUND_MOVES_MAX, CONCURRENT_MOVES_SHARE } from "../limits.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 import type { Ownership } from "./ownership.ts";
 import type { Sharding } from "./sharding.ts";
+import { WORK_SHARE } from "../../base/waiting/stop_deadline.ts";
 
 /** Drains shards, and hands them to other nodes. */
 export class ShardMoves {
@@ -46,6 +47,7 @@ export class ShardMoves {
   async giveUpAll(except?: ReadonlySet<string>): Promise<void> {
     const { context: { deadline }, shards } = this.#options;
     const kinds = new Map([...this.#options.kinds].filter(([name]) => !except?.has(name)));
+    const isLate = deadline.work.passed(WORK_SHARE);
     const dormantShardPermits = new Semaphore(BACKGROUND_MOVES_MAX);
     const moves = [...kinds].flatMap(([name, { own }]) => {
       const openShardPermits = new Semaphore(Math.ceil(shards * CONCURRENT_MOVES_SHARE));
@@ -54,8 +56,8 @@ export class ShardMoves {
         const permits = shard?.isDormant ? dormantShardPermits : openShardPermits;
         // Wait for async handlers before taking a permit, so that all shards do that concurrently.
         if (shard?.asyncTurns !== undefined && shard.isBusy) await this.#pauseAsyncHandlers(name, index);
-        // After the deadline, release all shards concurrently, so that a distant store costs only one round trip.
-        await Promise.race([permits.acquire(), deadline.passed]);
+        // In the last quarter, release all shards concurrently, so that a distant store costs only one round trip.
+        await Promise.race([permits.acquire(), isLate]);
         try {
           // Loop, because a claim or move that was already in progress may be unfinished when `giveUp` returns.
           while (own.has(index)) {

@@ -38,12 +38,10 @@ export interface LocalShard {
   readonly isOpen: boolean;
   /** Set if `close` has left messages to forward to the next owner. Resolves when all have been replied to. */
   readonly forwardingDone?: Promise<unknown> | undefined;
-  /** The node to which the remaining messages are forwarded after `close`. */
-  readonly forwardingTo?: string | undefined;
   /** Stops accepting messages, drains the actors, and releases the shard for other nodes, such as `next`. */
   close(next?: string): Promise<void>;
-  /** Whether `close` may have to wait for user code. */
-  readonly isBusy: boolean;
+  /** Whether a durable shard has a running async handler. */
+  readonly isBusy?: boolean;
   /** The async handlers of a running durable shard, which must pause before it moves. */
   readonly asyncTurns?: { pause(): Promise<unknown> | undefined; ended(): Promise<unknown> } | undefined;
   /** The commits of a running durable shard. */
@@ -145,11 +143,6 @@ export class OwnShards {
   get(index: number): LocalShard | undefined {
     const state = this.#states.get(index);
     return state?.kind === "open" && state.shard.isOpen ? state.shard : undefined;
-  }
-
-  /** The shard, if it is open or is moving away. */
-  getOpenOrLeaving(index: number): LocalShard | undefined {
-    return this.#states.get(index)?.shard;
   }
 
   /** Whether a shard is open, being claimed or moving away. */

@@ -84,7 +84,7 @@ test("a group's pool notices a member that joins, is replaced or is stopping", a
   a.add("a3");
   assertEquals(await reached(), ["/a2", "/a3", "/b1", "/b2"]);
   await tell(workers.b2).hang();
-  const stopped = b.system.stop(workers.b2, { drain: true });
+  const stopped = b.system.stop(workers.b2, { drain: true, timeout: 10_000 });
   await sim.advance(1_000);
   assertEquals(await reached(), ["/a2", "/a3", "/b1"]);
   using _log = recordLog();

@@ -6,7 +6,7 @@ import { ActorSystem, ask, type ContextOf, MethodActor } from "../../../mod.ts";
 import type { ClusterNode } from "../../../cluster/mod.ts";
 import { finishWork, leaveQuietly } from "../../../cluster/threads/last_work.ts";
 import type { ThreadNode } from "../../../cluster/threads/thread_node.ts";
-import { Delay } from "../../../src/actor/spi.ts";
+import { Delay, StopDeadline } from "../../../src/actor/spi.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { test } from "../../support/pure.ts";
 
@@ -45,7 +45,10 @@ async function shutDown({ roundMs = 100, ...script }: Script): Promise<{ rounds:
     await new Delay(clock, roundMs).over;
     return isQuiet;
   };
-  const finished = finishWork(system, TIMEOUT_MS, { threadCount: 2, node: node as unknown as ThreadNode, end })
+  const finished = finishWork(system, new StopDeadline(clock).limit(TIMEOUT_MS), {
+    node: node as unknown as ThreadNode,
+    end,
+  })
     .then(() => ({ rounds, ticks: server.ticks }));
   await clock.advance(TIMEOUT_MS);
   return await finished;

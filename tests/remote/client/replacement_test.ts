@@ -135,7 +135,7 @@ test("close() ends promptly at each moment of the handshake with a replacement",
     await sim.advance(afterMs);
     const since = sim.now;
     await sim.run(client.close());
-    assertAlmostEquals(sim.now - since, 3_333, 200);
+    assertAlmostEquals(sim.now - since, 5_000, 200);
   }
 });
 
@@ -155,7 +155,7 @@ test("a replaced server reports the ends of its actors until its connection ends
 });
 
 test("close() gives the streams of a replaced server their grace period, unless they have no reader", async () => {
-  for (const { isRead, expectedMs } of [{ isRead: true, expectedMs: 3_333 }, { isRead: false, expectedMs: 0 }]) {
+  for (const { isRead, expectedMs } of [{ isRead: true, expectedMs: 5_000 }, { isRead: false, expectedMs: 0 }]) {
     const { sim, client, stream, replace } = await answering();
     if (isRead) drain(stream);
     await replace();

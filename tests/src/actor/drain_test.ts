@@ -157,8 +157,8 @@ Deno.test("a child's drain is cut short by a plain stop, or by the timeout of a 
     for (const message of sent) addrs.get("a")!.doSend(message);
     await stage.clock.settle();
     const ended = how === "shutdown time-out"
-      ? stage.system.shutdown({ timeout: 45 })
-      : stage.system.stop(parent, { drain: true, timeout: how === "stop" ? Infinity : 35 });
+      ? stage.system.shutdown({ timeout: 47 })
+      : stage.system.stop(parent, { drain: true, timeout: how === "stop" ? Infinity : 47 });
     await stage.clock.advance(35);
     if (how === "stop") stage.system.stop(parent);
     await stage.clock.advance(1_000);
@@ -197,7 +197,7 @@ Deno.test("children do not drain when their parent restarts, fails or is abandon
     child.doSend(act(() => void stage.log.push("a 2")));
     await stage.clock.settle();
     parent.doSend(act(how === "abandoned" ? hang : boom));
-    const stopped = how === "restart" ? undefined : stage.system.stop(parent, { drain: true });
+    const stopped = how === "restart" ? undefined : stage.system.stop(parent, { drain: true, timeout: 16 });
     await stage.clock.advance(1_000);
     await stopped;
     assertEquals(stage.take().slice(0, 2), how === "abandoned" ? ["-a"] : ["-a", "-p"], how);

@@ -334,7 +334,7 @@ Deno.test("a drain keeps its earliest timeout when the start is repeated", { per
   const script: Script = {
     ...failingStarts([], [undefined, IN_USE]),
     stopped() {
-      if (++stops === 2) { for (const timeout of [150, 900]) stage.system.stop(addr, { drain: true, timeout }); }
+      if (++stops === 2) { for (const timeout of [250, 900]) stage.system.stop(addr, { drain: true, timeout }); }
     },
   };
   const addr = await stage.spawn("server", script, { strategy });

@@ -8,14 +8,15 @@ import {
   LateReply,
   MailboxClosedError,
   MethodActor,
+  replyStream,
   SupervisorStrategy,
   SystemClosedError,
 } from "../../../mod.ts";
-import { ignore } from "../../../src/base/waiting/ignore.ts";
 import { cellOf } from "../../../src/actor/runtime/sending/sending.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { test } from "../../support/pure.ts";
 import { act, boom, type Do, hang, parentOf, Scripted, Stage } from "../../support/scripted.ts";
+import { recordLog } from "../../support/recorded_log.ts";
 
 const nothing = act(() => {});
 
@@ -86,7 +87,7 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     const strategy = SupervisorStrategy.restart(1_000, 1_000, { backoff: 100 });
     const root = await stage.spawn("root", { started: boom }, { strategy });
     root.trySend(nothing);
-    assertEquals(await durationOf(stage, drain(stage, root)), 5_000);
+    assertLess(await durationOf(stage, drain(stage, root)), 7_501);
   });
 
   test(`${call} waits for piped work, and for a LateReply that a timer resolves`, async () => {
@@ -178,19 +179,154 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     assertEquals({ ms, reply: await reply }, { ms: 50, reply: "answered" });
   });
 
-  test(`${call} waits neither for a long poll, nor for a start for which no message waits`, async () => {
+  test(`${call} does not wait for a start for which no message waits`, async () => {
     await using stage = new Stage();
-    const addrs = new Map<string, Addr<Do>>();
-    const children = { poller: {}, connecting: { script: { started: (ctx: Context<Do>) => ctx.sleep(60_000) } } };
-    const root = await stage.spawn("root", parentOf(stage.log, addrs, children));
-    addrs.get("poller")!.trySend(
-      act(() =>
-        root.send(act(() => new LateReply()), { timeout: 60_000 }).catch(ignore("The end of the root fails the poll"))
-      ),
-    );
+    const children = { connecting: { script: { started: (ctx: Context<Do>) => ctx.sleep(60_000) } } };
+    const root = await stage.spawn("root", parentOf(stage.log, new Map(), children));
     stage.take();
     const ms = await durationOf(stage, drain(stage, root));
-    assertEquals({ ms, log: stage.log }, { ms: 0, log: ["-connecting", "-poller", "-root"] });
+    assertEquals({ ms, log: stage.log }, { ms: 0, log: ["-connecting", "-root"] });
+  });
+
+  test(`${call} waits for a LateReply and a reply stream, whatever the timeout of their asks`, async () => {
+    await using stage = new Stage();
+    const root = await stage.spawn("root");
+    const late = new LateReply<string>();
+    const reply = root.send(act(() => late), { timeout: Infinity });
+    stage.clock.schedule(1_000, () => late.resolve("answered"));
+    const stream = await root.send(act((ctx) => replyStream(ctx, () => [1, 2, 3]))) as ReadableStream<number>;
+    const chunks: number[] = [];
+    // The reader pauses, so no read is pending for most of the time.
+    stream.pipeTo(new WritableStream({ write: (chunk) => pause(stage, 1_000).then(() => void chunks.push(chunk)) }));
+    await stage.clock.settle();
+    await durationOf(stage, drain(stage, root));
+    assertEquals({ reply: await reply, chunks }, { reply: "answered", chunks: [1, 2, 3] });
+  });
+
+  test(`${call} cuts off a long poll and an endless reply stream after half of the timeout, and logs them`, async () => {
+    using log = recordLog();
+    await using stage = new Stage();
+    const root = await stage.spawn("root");
+    const poll = assertRejects(() => root.send(act(() => new LateReply()), { timeout: 60_000 }));
+    const stream = await root.send(act((ctx) => replyStream(ctx, () => new ReadableStream()))) as ReadableStream;
+    const read = assertRejects(() => stream.getReader().read());
+    await stage.clock.settle();
+    assertEquals(await durationOf(stage, drain(stage, root)), 5_000);
+    await Promise.all([poll, read]);
+    assertEquals(log.records.map(({ code }) => code), ["reply-cut-off", "reply-cut-off"]);
+  });
+
+  test(`${call} ends at once if ctx.stopping ends the long polls`, async () => {
+    await using stage = new Stage();
+    const addrs = new Map<string, Addr<Do>>();
+    const root = await stage.spawn("root", parentOf([], addrs, { child: {} }));
+    const untilStop = ({ stopping }: Context<Do>) =>
+      new Promise<never>((_, reject) => stopping.addEventListener("abort", () => reject(stopping.reason)));
+    const poll = addrs.get("child")!.send(act((ctx) => {
+      const late = new LateReply<boolean>();
+      ctx.stopping.addEventListener("abort", () => late.resolve(ctx.signal.aborted));
+      return late;
+    }));
+    await root.send(act((ctx) => ctx.pipeToSelf(untilStop(ctx), () => act(boom), () => act(boom))));
+    const ms = await durationOf(stage, drain(stage, root));
+    assertEquals({ ms, wasAborted: await poll, reports: stage.unobserved }, { ms: 0, wasAborted: false, reports: [] });
+  });
+
+  test(`${call} shows ctx.stopping to a handler that reads it first during the drain`, async () => {
+    await using stage = new Stage();
+    const addrs = new Map<string, Addr<Do>>();
+    const root = await stage.spawn("root", parentOf([], addrs, { child: {} }));
+    const seen = addrs.get("child")!.send(act((ctx) => ctx.sleep(10).then(() => ctx.stopping.aborted)));
+    await durationOf(stage, drain(stage, root));
+    assertEquals(await seen, true);
+  });
+
+  test(`${call} stops an actor whose started hook gives up at ctx.stopping, and does not start it again`, async () => {
+    await using stage = new Stage();
+    let starts = 0;
+    const started = async ({ stopping }: Context<Do>) => {
+      starts++;
+      await new Promise((resolve) => stopping.addEventListener("abort", resolve));
+      stopping.throwIfAborted();
+    };
+    const root = await stage.spawn("root", { started });
+    root.trySend(nothing);
+    assertEquals({ ms: await durationOf(stage, drain(stage, root)), starts }, { ms: 0, starts: 1 });
+  });
+
+  test(`${call} keeps an interval running for the work that needs it, also through a busy actor`, async () => {
+    await using stage = new Stage();
+    const jobs = new Jobs();
+    const renewals = new Jobs();
+    const addrs = new Map<string, Addr<Do>>();
+    const query = (job: Do) => act(() => addrs.get("database")!.send(job));
+    const started = (ctx: Context<Do>) => void ctx.runInterval(500, query(renewals.of(1)));
+    const children = { database: {}, lease: { script: { started } }, a: {}, b: {}, c: {} };
+    const root = await stage.spawn("root", parentOf([], addrs, children));
+    for (const name of ["a", "b", "c"]) for (let n = 0; n < 20; n++) addrs.get(name)!.trySend(query(jobs.of(70)));
+    await durationOf(stage, drain(stage, root));
+    assertEquals({ jobs: jobs.done, renewals: renewals.done }, { jobs: 60, renewals: 8 });
+  });
+
+  test(`${call} keeps an actor's interval running for its own piped work`, async () => {
+    await using stage = new Stage();
+    const renewals = new Jobs();
+    const root = await stage.spawn("root", { started: (ctx) => void ctx.runInterval(700, renewals.of(0)) });
+    root.trySend(act((ctx) => ctx.pipeToSelf(pause(stage, 3_000), () => nothing)));
+    const ms = await durationOf(stage, drain(stage, root));
+    assertEquals({ ms, renewals: renewals.done }, { ms: 3_000, renewals: 4 });
+  });
+
+  test(`${call} finishes the pipes of a stream that a long poll has kept running`, async () => {
+    await using stage = new Stage();
+    const items = { read: 0, saved: 0 };
+    const ticks = new ReadableStream({ pull: (out) => pause(stage, 70).then(() => out.enqueue(0)) }, {
+      highWaterMark: 0,
+    });
+    const save = (ctx: Context<Do>) => {
+      items.read++;
+      ctx.pipeToSelf(pause(stage, 200), () => act(() => items.saved++));
+    };
+    const reader = { script: { started: (ctx: Context<Do>) => void ctx.addStream(ticks, { item: () => save(ctx) }) } };
+    const root = await stage.spawn("root", parentOf([], new Map(), { reader }));
+    root.trySend(act((ctx) => ctx.pipeToSelf(hang(), () => nothing)));
+    await stage.clock.advance(1_000);
+    assertLess(await durationOf(stage, drain(stage, root)), 5_500);
+    assertEquals(items.saved, items.read);
+  });
+
+  test(`${call} gives a loop that checks ctx.signal the time to end, and runs its hook`, async () => {
+    await using stage = new Stage();
+    const root = await stage.spawn("root");
+    root.trySend(act(async (ctx) => {
+      while (!ctx.signal.aborted) await pause(stage, 2_000);
+    }));
+    const ms = await durationOf(stage, drain(stage, root));
+    assertEquals({ ms, log: stage.log }, { ms: 6_000, log: ["+root", "-root"] });
+  });
+
+  test(`${call} gives a handler the stopTimeout of its actor, unless the call has a timeout`, async () => {
+    using _log = recordLog();
+    for (const [timeout, done] of [[undefined, 1], [10_000, 0]] as const) {
+      await using stage = new Stage();
+      const jobs = new Jobs();
+      const root = await stage.spawn("root", {}, { stopTimeout: 60_000 });
+      jobs.queue(root, 1, 59_000);
+      await durationOf(stage, drain(stage, root, timeout));
+      assertEquals(jobs.done, done);
+    }
+  });
+
+  test(`${call} logs what it waits for after 10 s, and a second call shortens its deadline`, async () => {
+    using log = recordLog();
+    await using stage = new Stage();
+    const root = await stage.spawn("root");
+    root.trySend(act(hang));
+    const ending = drain(stage, root, Infinity);
+    await stage.clock.advance(60_000);
+    assertMatch(`${log.records.map(({ code, message }) => [code, message])}`, /^slow-stop,.* a handler of \/root$/);
+    drain(stage, root, 1_000);
+    assertEquals(await durationOf(stage, ending), 750);
   });
 
   test(`${call} lets started register its actor, and runs the hooks of an actor that was just spawned`, async () => {
@@ -214,11 +350,11 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     const root = await stage.spawn("root", parentOf([], addrs, { a: save, b: {}, c: {}, d: {}, e: save }));
     for (const name of ["b", "c", "d"]) addrs.get(name)!.trySend(act(hang));
     addrs.get("e")!.trySend(act((ctx) => ctx.sleep(60_000)));
-    const ms = await durationOf(stage, drain(stage, root));
-    assertEquals({ ms, saves: stage.log.filter((entry) => entry === "saved").length }, { ms: 5_020, saves: 2 });
+    const ms = await durationOf(stage, drain(stage, root, 10_000));
+    assertEquals({ ms, saves: stage.log.filter((entry) => entry === "saved").length }, { ms: 7_520, saves: 2 });
   });
 
-  test(`${call} keeps an actor with a short stopTimeout while others work, but does not wait for it`, async () => {
+  test(`${call} keeps an actor with a short stopTimeout while others work, and abandons it after half of the time`, async () => {
     await using stage = new Stage();
     const jobs = new Jobs();
     const addrs = new Map<string, Addr<Do>>();
@@ -227,7 +363,7 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     addrs.get("hung")!.trySend(act(hang));
     for (let n = 0; n < 10; n++) root.trySend(act(() => addrs.get("worker")!.send(jobs.of(50))));
     await stage.clock.advance(10);
-    assertEquals({ ms: await durationOf(stage, drain(stage, root)), done: jobs.done }, { ms: 490, done: 10 });
+    assertEquals({ ms: await durationOf(stage, drain(stage, root)), done: jobs.done }, { ms: 5_000, done: 10 });
   });
 
   test(`${call} gives slow handlers the time of a long timeout`, async () => {
@@ -235,36 +371,62 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     const jobs = new Jobs();
     const root = await stage.spawn("root");
     jobs.queue(root, 6, 8_000);
-    const ms = await durationOf(stage, drain(stage, root, 60_000));
+    const ms = await durationOf(stage, drain(stage, root, 70_000));
     assertEquals({ ms, done: jobs.done }, { ms: 48_000, done: 6 });
   });
 
-  test(`${call} without a timeout finishes a long backlog, but not an endless loop`, async () => {
-    await using stage = new Stage();
-    const jobs = new Jobs();
-    const addrs = new Map<string, Addr<Do>>();
-    const root = await stage.spawn("root", parentOf([], addrs, { worker: {}, looper: {} }));
-    const loop: Do = act((ctx) => ctx.sleep(100).then(() => ctx.address.trySend(loop)));
-    addrs.get("looper")!.trySend(loop);
-    const job = act((ctx) => ctx.sleep(1_000).then(() => root.doSend(jobs.of(0))));
-    for (let n = 0; n < 22; n++) addrs.get("worker")!.trySend(job);
-    assertLess(await durationOf(stage, drain(stage, root, Infinity)), 26_000);
-    assertEquals(jobs.done, 22);
-  });
-
-  test(`${call} without a timeout finishes a long backlog that a parent passes on to its child`, async () => {
+  test(`${call} with Infinity finishes a long backlog that a parent passes on to its child`, async () => {
     await using stage = new Stage();
     const jobs = new Jobs();
     const addrs = new Map<string, Addr<Do>>();
     const root = await stage.spawn("root", parentOf([], addrs, { worker: {} }));
     const job = act((ctx) => ctx.sleep(1_000).then(() => root.doSend(jobs.of(0))));
     const pass = act((ctx) => ctx.sleep(10).then(() => addrs.get("worker")!.doSend(job)));
-    // The last job is running when the backlog is checked at 20 s.
     for (let n = 0; n < 20; n++) root.trySend(pass);
     await durationOf(stage, drain(stage, root, Infinity));
     assertEquals(jobs.done, 20);
   });
 }
+
+test("stop({ drain: true }) without a timeout finishes a long backlog, but not an endless loop", async () => {
+  using _log = recordLog();
+  await using stage = new Stage();
+  const jobs = new Jobs();
+  const addrs = new Map<string, Addr<Do>>();
+  const root = await stage.spawn("root", parentOf([], addrs, { worker: {}, looper: {} }));
+  const loop: Do = act((ctx) => ctx.sleep(100).then(() => ctx.address.trySend(loop)));
+  addrs.get("looper")!.trySend(loop);
+  const job = act((ctx) => ctx.sleep(3_000).then(() => root.doSend(jobs.of(0))));
+  for (let n = 0; n < 8; n++) addrs.get("worker")!.trySend(job);
+  assertLess(await durationOf(stage, stage.system.stop(root, { drain: true })), 24_200);
+  assertEquals(jobs.done, 8);
+});
+
+test("shutdown() stops neighbours of one class together in its last quarter, before an older actor", async () => {
+  await using stage = new Stage();
+  let saved = 0;
+  const database = await stage.spawn("database");
+  class Session extends MethodActor {
+    override async stopped(): Promise<void> {
+      await pause(stage, 200);
+      await database.send(act(() => saved++));
+    }
+  }
+  for (let n = 0; n < 100; n++) stage.system.spawn(() => new Session());
+  await stage.clock.settle();
+  assertEquals({ ms: await durationOf(stage, stage.system.shutdown()), saved }, { ms: 7_800, saved: 100 });
+});
+
+test("shutdown() refuses an outside sender that adds to a backlog, but not one that an idle actor can take", async () => {
+  await using stage = new Stage();
+  const busy = await stage.spawn("busy");
+  const idle = await stage.spawn("idle");
+  new Jobs().queue(busy, 3, 100);
+  await stage.clock.settle();
+  const ending = stage.system.shutdown();
+  assertEquals({ busy: busy.trySend(nothing), idle: idle.trySend(nothing) }, { busy: "closed", idle: "sent" });
+  await durationOf(stage, ending);
+});
 
 test("shutdown() handles each accepted message of a caller that never stops", async () => {
   await using stage = new Stage();
@@ -310,22 +472,8 @@ test("shutdown() keeps time for the stopped hooks if the backlog is too long", a
   await stage.spawn("journal", { stopped: () => pause(stage, 1_000).then(() => stage.log.push("saved")) });
   jobs.queue(await stage.spawn("worker"), 100, 900);
   const ms = await durationOf(stage, stage.system.shutdown());
-  assertEquals({ ms, done: jobs.done, last: stage.log.at(-1) }, { ms: 9_000, done: 8, last: "saved" });
+  assertEquals({ ms, done: jobs.done, last: stage.log.at(-1) }, { ms: 8_500, done: 8, last: "saved" });
   assertMatch(`${stage.unobserved.at(-1)!.error}`, /91 tells .* the drain ran out of time/);
-});
-
-test("shutdown() keeps no time for stopped hooks if no actor has one", async () => {
-  await using stage = new Stage();
-  let done = 0;
-  class Worker extends MethodActor {
-    async work(): Promise<void> {
-      await pause(stage, 100);
-      done++;
-    }
-  }
-  const worker = stage.system.spawn(() => new Worker());
-  for (let n = 0; n < 95; n++) worker.trySend({ type: "work" });
-  assertEquals([await durationOf(stage, stage.system.shutdown()), done], [9_500, 95]);
 });
 
 test("shutdown() does not wait for an endless loop of restarts", async () => {

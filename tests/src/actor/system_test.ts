@@ -119,7 +119,7 @@ Deno.test("shutdown({ drain: false }) abandons all remaining actors at its timeo
   await stage.clock.settle();
   const shutdown = stage.system.shutdown({ drain: false, timeout: 250 });
   await stage.clock.advance(249);
-  assertEquals(stage.system.actors.length, 3);
+  assertEquals(stage.system.actors.length, 2);
   await stage.clock.advance(1);
   await Promise.all([shutdown, ...asked]);
   for (const addr of [parent, other, late, ...addrs.values()]) assertEquals((await addr.closed).reason, "abandoned");

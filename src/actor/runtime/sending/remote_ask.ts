@@ -34,11 +34,11 @@ export class RemoteAsk extends PendingAsk {
     else waiter.leave("aborted");
     // The ask is still the actor's work: it holds off the idle timeout, and a drain answers it.
     const { incarnation } = to.loop;
-    if (incarnation !== undefined) incarnation.pipes++;
+    if (incarnation !== undefined) incarnation.background.pipes++;
     const stopListening = onStopping(to.addr, () => this.restore());
     this.#restored = () => {
       stopListening();
-      if (incarnation !== undefined) incarnation.pipes--;
+      if (incarnation !== undefined) incarnation.background.pipes--;
       waiter?.onLeave?.("sent");
     };
   }

@@ -244,7 +244,7 @@ Deno.test("a kill during close() is not counted as a crash", async () => {
   using sim = await serviceWith("timer", ["slow"]);
   for (const _ of upTo(5)) {
     await sim.kill(1, 200);
-    sim.entities.close().catch(() => "The process is killed meanwhile");
+    sim.entities.close({ timeout: 0 }).catch(() => "The process is killed meanwhile");
     await sim.advance(200);
   }
   assertEquals(sim.takeLog(), []);

@@ -168,7 +168,7 @@ Deno.test("a long handler ends on the node that leaves, while its shard goes on 
   const sender = await cluster.start("sender", () => {});
   const long = [0, 1].map((n) => b.at(Workers, "ada").send(work(n, 20_000), NO_LIMIT));
   await cluster.clock.advance(100);
-  const closed = a.close();
+  const closed = a.close({ timeout: 60_000 });
   for (const n of upTo(30)) {
     assertEquals(await cluster.until((n % 2 === 0 ? b : sender).at(Workers, "bob").send(work(n, 900))), n);
   }
@@ -185,7 +185,7 @@ Deno.test("a shard moves although its long handlers overlap, and ask other actor
     sent.push(...upTo(6).map((n) => b.at(Workers, key).send(work(n, 8_000, "cy"), NO_LIMIT)));
     await cluster.clock.advance(4_000);
   }
-  const closed = a.close();
+  const closed = a.close({ timeout: Infinity });
   assertEquals(await cluster.until(Promise.all(sent)), [...upTo(6), ...upTo(6)]);
   await cluster.until(closed);
   assertEquals([cluster.runs.length, cluster.runs.at(-1)!.node, cluster.trouble], [24, "b", []]);

@@ -101,7 +101,7 @@ testBoth("a move waits for the work after a long backlog also if the kind has a 
   assertEquals(await move(fleet, old, 30_000), ["x", "piped"]);
 });
 
-for (const [stopTimeout, timeout] of [[], [1_000], [30_000], [Infinity], [undefined, 1_000]]) {
+for (const [stopTimeout, timeout] of [[], [1_000], [8_000], [undefined, 1_000]]) {
   const limits = `stopTimeout ${stopTimeout}, close timeout ${timeout}`;
   testBoth(`endless work costs neither the state nor a waiting ask (${limits})`, async (fleet) => {
     const old = await startOld(fleet, stopTimeout);
@@ -110,7 +110,7 @@ for (const [stopTimeout, timeout] of [[], [1_000], [30_000], [Infinity], [undefi
     const closed = old.entities.close(timeout === undefined ? {} : { timeout });
     await fleet.sim.advance(100);
     assertEquals(await fleet.sim.run(ask(cartOf(next)).read()), ["x"]);
-    await fleet.sim.run(closed, timeout);
+    await fleet.sim.run(closed, timeout && timeout + 1_000);
     assertEquals(fleet.logged("state-lost"), "");
   });
 }

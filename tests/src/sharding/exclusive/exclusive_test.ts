@@ -90,7 +90,7 @@ testWithStore("a key does not wait for a slow actor of its shard", async (fleet)
   tell(old.entities.at(Lists, "slow")).add({ item: "x", ms: 20_000 });
   const next = await fleet.start("new", HANDOVER);
   await fleet.sim.advance(2_000);
-  const closed = old.entities.close();
+  const closed = old.entities.close({ timeout: 60_000 });
   await fleet.sim.advance(100);
   assertEquals(await fleet.read(next), ["x"]);
   await fleet.sim.run(closed);
@@ -147,7 +147,7 @@ async function moveBusyKey(fleet: Fleet): Promise<{ web: Member; next: Member }>
   await fleet.sim.run(tell(old.entities.at(Lists, "a")).add({ item: "x", ms: 20_000 }));
   const next = await fleet.start("new", {});
   await fleet.sim.advance(2_000);
-  old.entities.close();
+  old.entities.close({ timeout: 60_000 });
   await fleet.sim.advance(500);
   return { web, next };
 }
@@ -186,7 +186,7 @@ testWithoutStore("an ask that is aborted while it waits for a predecessor is not
 testWithoutStore("a shutdown without a drain does not wait for a predecessor on another node", async (fleet) => {
   const { next } = await moveBusyKey(fleet);
   await fleet.sim.run(tell(next.entities.at(Lists, "a")).read());
-  await fleet.sim.run(next.system.shutdown({ drain: false }), 1_000);
+  await fleet.sim.run(next.system.shutdown({ drain: false }), 1_100);
   assertEquals(fleet.lives.map(({ node }) => node), ["old"]);
 });
 
@@ -303,7 +303,7 @@ testWithStore("a host keeps its claim through its drain while a node that is dow
   tell(old.entities.at(Lists, "slow")).add({ item: "x", ms: 10_000 });
   fleet.host(next, HANDOVER);
   await fleet.sim.advance(2_000);
-  old.entities.close();
+  old.entities.close({ timeout: 60_000 });
   await fleet.sim.advance(5_000);
   assertEquals(fleet.running.map(({ key }) => key), ["slow"]);
   assertEquals(await fleet.read(next, ["quick", "slow"]), ["x"]);

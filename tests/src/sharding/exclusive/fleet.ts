@@ -121,7 +121,7 @@ export class Fleet implements Disposable {
 
   /** Closes a member in the order that the manual advises, and ends its process. */
   async stop({ node, entities }: Member): Promise<void> {
-    await this.sim.run(entities.close().then(() => node.leave()));
+    await this.sim.run(entities.close({ timeout: 120_000 }).then(() => node.leave()));
     this.sim.crash(node.id);
   }
 

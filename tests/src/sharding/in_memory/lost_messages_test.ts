@@ -19,7 +19,7 @@ async function sendToPausedHost(fleet: Fleet): Promise<Entities> {
 test("a close that gives up says that messages may be lost", async () => {
   using fleet = new Fleet();
   const sender = await sendToPausedHost(fleet);
-  await fleet.sim.run(sender.close({ timeout: 0 }));
+  await fleet.sim.run(sender.system.shutdown({ timeout: 500 }));
   assertStringIncludes(fleet.logged("close-gave-up")[0]!, "other messages may be lost");
 });
 

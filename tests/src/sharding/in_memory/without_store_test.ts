@@ -65,7 +65,7 @@ test("asks wait while their keys' previous actors work off a backlog, which lose
     for (let n = 0; n < 30; n++) await sim.run(tell(one.at(Rooms, key)).work({ ms: 400 }));
   }
   const two = await fleet.host("two");
-  const closed = one.close();
+  const closed = one.close({ timeout: 20_000 });
   await sim.advance(200);
   assertEquals(new Set(await sim.run(askAll(two, { timeout: 15_000 }))), new Set(["two"]));
   assertEquals(fleet.handled, 31 * KEYS.length);

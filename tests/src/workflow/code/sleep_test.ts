@@ -32,7 +32,7 @@ test("redelivered timers do not wait for their workflows' steps, and so block no
     await clock.advance(10_000);
     assert(hasWoken);
     // Closing stores which steps have not begun, and this store needs the clock for that.
-    await Promise.all([entities.close(), clock.advance(1_000)]);
+    await Promise.all([entities.close({ timeout: 0 }), clock.advance(1_000)]);
   }, { store, clock });
 });
 

@@ -229,7 +229,7 @@ Deno.test("drain with a time-out abandons the handler that exceeds it, and the r
   await using stage = new Stage();
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a");
-  const sleepy = act(() => new Promise<void>((done) => void stage.clock.schedule(40, done)));
+  const sleepy = act(() => new Promise<void>((done) => void stage.clock.schedule(33, done)));
   const sent = [1, 2, 3, 4].map(() => ({ ...sleepy }));
   for (const message of sent) addr.doSend(message);
   const stopping = stage.system.stop(addr, { drain: true, timeout: 100 });

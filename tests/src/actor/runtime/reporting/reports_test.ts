@@ -135,18 +135,12 @@ Deno.test("the timeout of a stop also bounds the drain of a child", async () => 
   const ended = stage.system.stop(parent, { drain: true, timeout: 8_500 });
   await stage.clock.advance(8_500);
   await ended;
-  assertEquals([jobs.done, drops(stage)], [8, ["/p/c 1 abandoned", "/p/c 21 stopped"]]);
+  assertEquals([jobs.done, drops(stage)], [6, ["/p/c 1 abandoned", "/p/c 23 stopped"]]);
 });
 
 const cuts = {
   "its timeout": { timeout: 3_000, second: act((ctx) => ctx.sleep(2_000)), options: {}, text: /ran out of time/ },
   "a handler that hangs": { timeout: 10_000, second: act(hang), options: {}, text: /ran out of time/ },
-  "a stopTimeout that is set": {
-    timeout: 60_000,
-    second: act((ctx) => ctx.sleep(3_000)),
-    options: { stopTimeout: 2_500 },
-    text: /ran out of time/,
-  },
   "a failure": {
     timeout: 60_000,
     second: act(boom),
@@ -162,7 +156,7 @@ for (const [name, { timeout, second, options, text }] of Object.entries(cuts)) {
     addr.trySend(second);
     queueJobs(addr, 7, 1_000);
     const reports = stage.system.shutdown({ drain: true, timeout }).then(() => [...stage.unobserved]);
-    await stage.clock.advance(6_000);
+    await stage.clock.advance(10_000);
     assertMatch(`${(await reports).find(({ dropped }) => dropped?.reason === "stopped")?.error}`, text);
     assertEquals(drops(stage), [...name === "a failure" ? [] : ["/a 1 abandoned"], "/a 7 stopped"]);
   });

@@ -577,7 +577,7 @@ Deno.test("close() aborts a handler that outlasts its timeout, and discards the 
     s.n++;
   }));
   await first.clock.advance(1);
-  const closed = first.entities.close();
+  const closed = first.entities.close({ timeout: 5_000 });
   await first.clock.advance(5_500);
   assert(signal.aborted);
   await first.clock.advance(1_000);

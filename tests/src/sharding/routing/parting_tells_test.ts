@@ -1,15 +1,22 @@
 // Tells of in-memory actors whose shards are moving. In virtual time.
 
-import { assertEquals, assertLess } from "@std/assert";
-import { Actor, type Message, type SendResult } from "../../../../mod.ts";
-import { type DurableEvent, type Entities, entity, type EntityRef } from "../../../../src/durable/mod.ts";
-import { MoveWaits } from "../../../../src/sharding/routing/move_waits.ts";
-import { InMemoryShard } from "../../../../src/sharding/in_memory/in_memory_shard.ts";
+import { assertEquals } from "@std/assert";
+import {
+  Actor,
+  ActorSystem,
+  type ContextOf,
+  type Message,
+  MethodActor,
+  type SendResult,
+  tell,
+} from "../../../../mod.ts";
+import { type DurableEvent, Entities, entity, type EntityRef, MemoryStore } from "../../../../src/durable/mod.ts";
 import { RELEASED_TELLS_MAX } from "../../../../src/sharding/limits.ts";
-import type { Cell } from "../../../../src/actor/runtime/life/cell.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../nodes.ts";
+import { ClusterNode } from "../../../../cluster/mod.ts";
+import { Simulation } from "../../../../src/testing/mod.ts";
 
 interface Work extends Message {
   readonly type: "work";
@@ -21,8 +28,6 @@ interface Work extends Message {
   readonly nextMs?: number;
   /** Set if the handler does not await its tell, but works on for this long. */
   readonly thenMs?: number;
-  /** Whether it uses `trySend`. */
-  readonly isTried?: boolean;
 }
 
 /** Lets the node "a" close while it works. The log has each result with its second, and each kind that "b" runs. */
@@ -39,13 +44,13 @@ async function closeDuring(work: readonly (readonly [string, Omit<Work, "type">]
         super();
         this.kind = kind;
       }
-      async work({ ms, next, times = 1, nextMs = 0, thenMs, isTried }: Work): Promise<void> {
+      async work({ ms, next, times = 1, nextMs = 0, thenMs }: Work): Promise<void> {
         if (id === "b") moved.push(this.kind);
         if (ms > 0) await sleep(ms);
         for (let n = 0; next !== undefined && n < times; n++) {
           const to = entities.at(entity<Work>(next), "key");
           const message = { type: "work", ms: nextMs } as const;
-          const sent = isTried ? to.trySend(message) : to.doSend(message)
+          const sent = to.doSend(message)
             .then((result) => results.push([this.kind, result, Math.floor((nodes.clock.now() - start) / 1_000)]));
           await (thenMs === undefined ? sent : sleep(thenMs));
         }
@@ -68,28 +73,52 @@ Deno.test("a tell to the sender's own moving shard does not wait, and reaches th
   assertEquals(await closeDuring([["x", { ms: 100, next: "x" }]]), { results: [["x", "sent", 0]], moved: ["x"] });
 });
 
-Deno.test("only the tell that closes a cycle of moving shards is released", async () => {
+Deno.test("no tell in a cycle of moving shards waits", async () => {
   const { results, moved } = await closeDuring([
     ["x", { ms: 100, next: "y" }],
     ["y", { ms: 200, next: "z" }],
     ["z", { ms: 1_100, next: "x" }],
     ["z", { ms: 1_000 }],
   ]);
-  assertEquals(results, [["z", "sent", 1], ["y", "sent", 2], ["x", "sent", 2]]);
+  assertEquals(results, [["x", "sent", 0], ["y", "sent", 0], ["z", "sent", 1]]);
   assertEquals(moved, ["x", "y", "z"]);
 });
 
-Deno.test("a tell waits for a chain of moving shards that is no cycle", async () => {
-  const work = [["z", { ms: 2_100 }], ["y", { ms: 100, next: "z" }], ["x", { ms: 200, next: "y" }]] as const;
-  assertEquals((await closeDuring(work)).results, [["y", "sent", 2], ["x", "sent", 2]]);
-});
-
-Deno.test("the tells of an actor that does not await them make no cycle", async () => {
-  const report = ["y", { ms: 10, next: "x", thenMs: 90 }] as const;
-  const chatty = Array.from({ length: 21 }, () => report);
-  const { results } = await closeDuring([...chatty, ["x", { ms: 350, next: "y" }]]);
-  assertEquals(results.filter(([kind]) => kind === "x"), [["x", "sent", 2]]);
-});
+for (const seed of [1, 2, 3]) {
+  Deno.test(`cycles with full mailboxes lose no tell when two of three replicas close (seed ${seed})`, async () => {
+    const sim = new Simulation({ seed });
+    const store = new MemoryStore();
+    let hops = 0;
+    class Player extends MethodActor {
+      entities!: Entities;
+      async hop({ from, to, left }: { from: string; to: string; left: number }, ctx: ContextOf<Player>): Promise<void> {
+        await new Promise<void>((resolve) => ctx.system.clock.schedule(20, resolve));
+        hops++;
+        if (left > 1) await tell(this.entities.at(Players, to)).hop({ from: to, to: from, left: left - 1 });
+      }
+    }
+    const Players = entity<Player>("player");
+    const start = (name: string) =>
+      sim.start(name, async (process) => {
+        const node = new ClusterNode(name, process.addr, process);
+        await node.join(name === "a" ? [] : ["a:7000"]);
+        const entities = await Entities.open(new ActorSystem(process), { node, store: process.reach(store) });
+        entities.hostInMemory(Players, () => Object.assign(new Player(), { entities }), { capacity: 16 });
+        return { entities, node };
+      });
+    using _log = recordLog();
+    const [a, b, c] = [await start("a"), await start("b"), await start("c")];
+    await sim.advance(12_000);
+    for (let pair = 0; pair < 4; pair++) {
+      const item = { from: `x${pair}`, to: `y${pair}`, left: 4 };
+      for (let n = 0; n < 100; n++) tell(b.entities.at(Players, item.from)).hop(item);
+    }
+    await sim.advance(1_500);
+    await sim.run(Promise.all([a.node.leave(), c.node.leave()]));
+    await sim.advance(20_000);
+    assertEquals(hops, 1_600);
+  });
+}
 
 Deno.test("close() waits for released tells while their receiver makes progress", async () => {
   const { moved } = await closeDuring([["x", { ms: 100, next: "x", times: 600, nextMs: 10 }]]);
@@ -176,59 +205,4 @@ Deno.test("a released tell that is lost is reported as a failed delivery, and no
     failed: events.filter(({ kind }) => kind === "delivery-failed").length,
     logged: log.records.filter(({ code }) => code === "tells-dropped").length,
   }, { result: "sent", moved: 0, failed: 1, logged: 0 });
-});
-
-Deno.test("a message of trySend() makes no cycle, because its sender does not wait", async () => {
-  const work = [["y", { ms: 10, next: "x", isTried: true, thenMs: 2_100 }], ["x", { ms: 350, next: "y" }]] as const;
-  assertEquals((await closeDuring(work)).results, [["x", "sent", 2]]);
-});
-
-/** Waits among stand-ins for shards, one for each label. All but "open" are moving, and have no actor "stranger". */
-function waitsOfStandIns(): MoveWaits {
-  const shards = new Map<string, InMemoryShard>();
-  return new MoveWaits((label) => {
-    const actors = { isClosed: label !== "open", has: (_: string, addr: unknown) => addr !== "stranger" };
-    if (!shards.has(label)) shards.set(label, Object.create(InMemoryShard.prototype, { actors: { value: actors } }));
-    return shards.get(label);
-  });
-}
-
-function cellOf(label: string, mailbox = { taken: 0 }, addr = "member"): Cell {
-  return { label, mailbox, addr } as never;
-}
-
-Deno.test("a tell is no deadlock if its shard is open, or if its sender only shares the label of an actor there", () => {
-  const waits = waitsOfStandIns();
-  assertEquals({
-    open: waits.addWait(cellOf("open"), "open"),
-    stranger: waits.addWait(cellOf("room", { taken: 0 }, "stranger"), "room"),
-    member: waits.addWait(cellOf("room"), "room"),
-  }, { open: "waits", stranger: "waits", member: "deadlock" });
-});
-
-Deno.test("a sender that has gone on without its tell makes no cycle with its later tells", () => {
-  const waits = waitsOfStandIns();
-  const mailbox = { taken: 0 };
-  const worker = cellOf("worker", mailbox);
-  waits.addWait(worker, "boss");
-  mailbox.taken++;
-  waits.addWait(cellOf("boss"), "archive");
-  waits.addWait(worker, "boss");
-  assertEquals(waits.addWait(cellOf("boss"), "worker"), "waits");
-});
-
-Deno.test("the check for a cycle does not visit every sender, whether those still wait or not", () => {
-  const waits = waitsOfStandIns();
-  let turn = 0;
-  let reads = 0;
-  const mailbox = {
-    get taken(): number {
-      reads++;
-      return turn;
-    },
-  };
-  for (let n = 0; n < 1_000; n++) waits.addWait(cellOf("device", mailbox), "hub");
-  const hub = cellOf("hub");
-  for (turn = 0; turn < 2; turn++) for (let n = 0; n < 1_000; n++) waits.addWait(hub, "screen");
-  assertLess(reads, 5_000);
 });

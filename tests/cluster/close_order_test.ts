@@ -1,0 +1,161 @@
+// A system, its entities, a node and a client close in any order, and each lets the actors finish first.
+
+import { assertEquals, assertLess, assertRejects } from "@std/assert";
+import { ActorSystem, type Addr, ask, MailboxClosedError, MethodActor, tell } from "../../mod.ts";
+import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
+import { MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../remote/mod.ts";
+import { DurableMethodActor, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
+import { test } from "../support/pure.ts";
+import { recordLog } from "../support/recorded_log.ts";
+import { act, type Do, Scripted, Stage } from "../support/scripted.ts";
+import { Simulation } from "../../src/testing/mod.ts";
+
+class Ledger extends MethodActor {
+  record(): void {}
+}
+const LedgerProtocol = protocol(Ledger, ["record"]);
+
+class StoredLedger extends DurableMethodActor<{ orders: number }> {
+  record(): void {
+    this.state.orders++;
+  }
+}
+const Ledgers = entity<StoredLedger>("ledger");
+
+/** Takes 20 orders. Each charges a card, and is then recorded. */
+class Checkout {
+  charged = 0;
+  recorded = 0;
+
+  constructor(addr: Addr<Do>, record: () => Promise<unknown>, ms: number = 10) {
+    const order = act(async (ctx) => {
+      await ctx.sleep(ms);
+      this.charged++;
+      await record().then(() => this.recorded++, String);
+    });
+    for (let n = 0; n < 20; n++) addr.trySend(order);
+  }
+}
+
+async function run({ clock }: Stage, ending: Promise<unknown>): Promise<void> {
+  await Promise.all([ending, clock.advance(30_000)]);
+}
+
+function ordersOf(all: readonly string[]): string[][] {
+  if (all.length === 0) return [[]];
+  return all.flatMap((first) => ordersOf(all.filter((other) => other !== first)).map((rest) => [first, ...rest]));
+}
+
+test("no order of closing a system, its entities, a node and a client loses accepted work", async () => {
+  const sim = new Simulation({ seed: 1 });
+  let recorded = 0;
+  class Counter extends MethodActor {
+    record(): void {
+      recorded++;
+    }
+  }
+  class Total extends MethodActor {
+    #sum = 0;
+    record(): void {
+      this.#sum++;
+    }
+    override stopped(): void {
+      recorded += this.#sum;
+    }
+  }
+  const Counting = protocol(Counter, ["record"]);
+  const Totals = entity<Total>("total");
+  await sim.start("one", async (process) => {
+    const node = new ClusterNode("one", process.addr, process);
+    await node.join([]);
+    node.register("counter", new ActorSystem(process).spawn(() => new Counter()), Counting);
+  });
+  await sim.start("server", async (process) => {
+    const server = await RemoteServer.bind(process.addr, process);
+    server.register("counter", new ActorSystem(process).spawn(() => new Counter()), Counting);
+  });
+  for (const [n, order] of ordersOf(["system", "node", "client", "entities"]).entries()) {
+    recorded = 0;
+    await sim.start(`app${n}`, async (process) => {
+      const system = new ActorSystem(process);
+      const node = new ClusterNode(process.host, process.addr, process);
+      await node.join(["one:7000"]);
+      const client = await RemoteClient.connect("server:7000", process);
+      // Without entities, a leave is announced before the actors have finished.
+      const entities = await Entities.open(system, n % 2 === 0 ? { node } : {});
+      entities.hostInMemory(Totals, () => new Total());
+      const record = async () => {
+        await tell(new ClusterClient(node).remoteAddr("counter", Counting)).record();
+        await tell(client.remoteAddr("counter", Counting)).record();
+        await ask(entities.at(Totals, "all")).record();
+      };
+      // The second actor has no message yet when the first part closes.
+      const recorder = system.spawn(() => new Scripted());
+      const later = act((ctx) => ctx.sleep(20).then(record));
+      new Checkout(system.spawn(() => new Scripted()), () => recorder.doSend(later));
+      const parts: Record<string, AsyncDisposable> = { system, node, client, entities };
+      for (const name of order) await parts[name]![Symbol.asyncDispose]();
+    });
+    await sim.advance(1_000);
+    assertEquals(recorded, 60, order.join());
+  }
+});
+
+test("client.close() waits only for accepted messages, and only if an actor may use the client", async () => {
+  for (const [user, expectedMs] of [["nobody", 300], ["an actor", 300], ["outside code", 0]] as const) {
+    await using stage = new Stage();
+    const options = { transport: new MemoryNetwork(), clock: stage.clock };
+    await using server = await RemoteServer.bind("ledger:7000", options);
+    server.register("ledger", stage.system.spawn(() => new Ledger()), LedgerProtocol);
+    const client = await RemoteClient.connect("ledger:7000", options);
+    const record = () => ask(client.remoteAddr("ledger", LedgerProtocol)).record();
+    const addr = await stage.spawn("a", {}, { capacity: 2 });
+    if (user !== "nobody") await (user === "an actor" ? addr.send(act(record)) : record());
+    await addr.send(act((ctx) => ctx.pipeToSelf(ctx.sleep(20_000), () => act(() => {}))));
+    const job = act((ctx) => ctx.sleep(100));
+    for (let n = 0; n < 3; n++) addr.doSend(job);
+    await stage.clock.settle();
+    const closedAt = client.close().then(() => stage.clock.now());
+    for (let n = 0; n < 50; n++) addr.doSend(job);
+    await run(stage, closedAt);
+    assertEquals(await closedAt, expectedMs, user);
+  }
+});
+
+test("system.shutdown() closes the system's entities", async () => {
+  await using stage = new Stage();
+  const entities = await Entities.open(stage.system, { store: new MemoryStore() });
+  entities.host(Ledgers, () => new StoredLedger({ orders: 0 }));
+  const checkout = new Checkout(await stage.spawn("checkout"), () => ask(entities.at(Ledgers, "shop")).record());
+  await run(stage, stage.system.shutdown());
+  assertEquals(checkout.recorded, 20);
+  await assertRejects(() => ask(entities.at(Ledgers, "shop")).record(), MailboxClosedError, "the entities are closed");
+});
+
+test("entities.close() lets the actors of a passed system finish, and then resumes their timers", async () => {
+  await using stage = new Stage();
+  const entities = await Entities.open(stage.system, { store: new MemoryStore() });
+  entities.host(Ledgers, () => new StoredLedger({ orders: 0 }));
+  const record = () => ask(entities.at(Ledgers, "shop")).record().then(() => entities.inspect(Ledgers, "shop"));
+  const started = (ctx: Parameters<Do["run"]>[0]) => void ctx.runLater(5, act(() => stage.log.push("tick")));
+  const checkout = new Checkout(await stage.spawn("checkout", { started }), record);
+  await run(stage, entities.close());
+  assertEquals({ recorded: checkout.recorded, log: stage.log }, { recorded: 20, log: ["+checkout", "tick"] });
+});
+
+test("entities.close() that a handler awaits does not wait for that handler", async () => {
+  await using stage = new Stage();
+  const entities = await Entities.open(stage.system, { store: new MemoryStore() });
+  const addr = await stage.spawn("a");
+  const closedAt = addr.send(act(() => entities.close().then(() => stage.clock.now())));
+  await run(stage, closedAt);
+  assertEquals(await closedAt, 0);
+});
+
+Deno.test("entities.close() drops the backlog of its own system that outlasts the timeout", async () => {
+  using _log = recordLog();
+  const entities = await Entities.open();
+  const checkout = new Checkout(entities.system.spawn(() => new Scripted()), () => Promise.resolve(), 100);
+  await entities.close({ timeout: 20 });
+  assertLess(checkout.charged, 20);
+});

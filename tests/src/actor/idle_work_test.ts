@@ -1,0 +1,57 @@
+// The idle timeout waits for the work of descendants, and not for what an interval begins.
+
+import { assertEquals } from "@std/assert";
+import type { Addr, Context } from "../../../mod.ts";
+import { test } from "../../support/pure.ts";
+import { act, type Do, parentOf, type Script, Stage } from "../../support/scripted.ts";
+
+const IDLE_MS = 1_000;
+const nothing = act(() => {});
+
+function pause({ system }: Context<Do>, ms: number): Promise<void> {
+  return new Promise((resolve) => void system.clock.schedule(ms, resolve));
+}
+
+/** When an actor with an idle timeout ends, if `started` is its own hook or its child's. */
+async function endOf(who: "itself" | "its child", started: Script["started"]) {
+  await using stage = new Stage();
+  const children = { child: { script: { started } as Script } };
+  const script = who === "itself" ? { started } as Script : parentOf([], new Map<string, Addr<Do>>(), children);
+  const addr = await stage.spawn("a", script, { idleTimeout: IDLE_MS });
+  let endedAt = Infinity;
+  addr.closed.then(() => endedAt = stage.clock.now());
+  await stage.clock.advance(60_000);
+  return { seconds: Math.floor(endedAt / IDLE_MS), reports: stage.unobserved };
+}
+
+for (const who of ["itself", "its child"] as const) {
+  test(`an actor is not idle while a handler, a pipe or a runLater of ${who} is pending`, async () => {
+    const starts: Script["started"][] = [
+      (ctx) => void ctx.address.trySend(act(() => pause(ctx, 9_500))),
+      (ctx) => ctx.pipeToSelf(pause(ctx, 9_500), () => nothing),
+      (ctx) => void ctx.runLater(9_500, nothing),
+    ];
+    for (const started of starts) {
+      const { seconds, reports } = await endOf(who, started);
+      assertEquals({ hasWaited: seconds === 9 || seconds === 10, reports }, { hasWaited: true, reports: [] });
+    }
+  });
+
+  test(`what an interval of ${who} begins keeps no actor alive, and is finished first`, async () => {
+    const ticks: Do[] = [
+      act((ctx) => pause(ctx, 90)),
+      act((ctx) => ctx.pipeToSelf(pause(ctx, 50), () => nothing)),
+      // These overlap.
+      act((ctx) => ctx.pipeToSelf(pause(ctx, 350), () => act(() => ctx.pipeToSelf(pause(ctx, 10), () => nothing)))),
+      act((ctx) => void ctx.runLater(150, nothing)),
+    ];
+    for (const tick of ticks) {
+      const { seconds, reports } = await endOf(who, (ctx) => void ctx.runInterval(100, tick));
+      assertEquals({ hasEnded: seconds <= 2, reports }, { hasEnded: true, reports: [] });
+    }
+  });
+}
+
+test("a child that never starts keeps no actor alive", async () => {
+  assertEquals((await endOf("its child", (ctx) => ctx.sleep(600_000))).seconds, 1);
+});
