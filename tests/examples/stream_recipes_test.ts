@@ -44,7 +44,7 @@ posixTest("the recipe's logs report errors, and leave no file or child behind a 
         if (moment !== "stop") await reader.cancel();
       }
     }
-    await system.shutdown();
+    await system.shutdown({ drain: false });
     onunload = () => {
       for (const file of files) {
         try {
