@@ -3,7 +3,7 @@
  * and lets the streams take turns.
  *
  * Whatever the peer grants, a stream holds at most one chunk beyond `READ_AHEAD_BYTES`. A server also limits those
- * chunks together: while many wait, it starts a stream only once that has a reader.
+ * chunks together; see `start_gate.ts`.
  * @module
  */
 
@@ -23,6 +23,7 @@ import {
   type StreamEffects,
   type StreamEnding,
 } from "./pieces.ts";
+import { StartGate } from "./start_gate.ts";
 
 /** Pieces wait for their turn while the writer has this many bytes. With two more, it fills an encrypted record. */
 const BATCH_BYTES = 131_072;
@@ -30,14 +31,11 @@ const BATCH_BYTES = 131_072;
 /** How far a source is read ahead of a busy connection, so that a burst of small chunks does not overrun it. */
 const READ_AHEAD_BYTES = 65_536;
 
-/** What the first chunk of a stream counts until its source has given it, unless the last value was smaller. */
-const FIRST_CHUNK_BYTES = 262_144;
-
 /** The limits of a {@linkcode StreamSender}. */
 export interface StreamSenderOptions {
   /** The limit of the peer. */
   readonly frameBytesMax: number;
-  /** While this many bytes of chunks wait, no stream without a reader starts. Only a server sets it. */
+  /** The limit of each {@linkcode StartGate}. Only a server sets it. */
   readonly waitingBytesMax?: number | undefined;
 }
 
@@ -63,6 +61,7 @@ interface QueuedChunk {
 export class OutgoingStream {
   readonly id: number;
   readonly source: ChunkSource;
+  readonly gate: StartGate<OutgoingStream>;
   readonly chunks: Queue<QueuedChunk> = new Queue();
   /** It is `"held"` while its source may not be read yet, and `"draining"` while the end waits behind chunks. */
   state: "held" | "open" | "draining" | "ended" = "held";
@@ -74,10 +73,11 @@ export class OutgoingStream {
   sent = 0;
   limit: number;
 
-  constructor(id: number, credit: number, source: ChunkSource) {
+  constructor(id: number, credit: number, source: ChunkSource, gate: StartGate<OutgoingStream>) {
     this.id = id;
     this.limit = credit;
     this.source = source;
+    this.gate = gate;
   }
 
   /** Whether the next chunk should be read from the source. */
@@ -95,14 +95,10 @@ export class StreamSender {
   readonly #streams: Map<number, OutgoingStream> = new Map();
   /** The streams that have a piece and credit for it, in the order of their turns. */
   readonly #turns: Set<OutgoingStream> = new Set();
-  /** The streams that are `"held"`, oldest first. */
-  readonly #held: Set<OutgoingStream> = new Set();
-  /** The streams without a reader whose sources are asked for their first chunks. */
-  readonly #starting: Set<OutgoingStream> = new Set();
+  /** The gate of each message type. */
+  readonly #gates: Map<string, StartGate<OutgoingStream>> = new Map();
   /** The sum of the streams' `queued`. */
   #queued = 0;
-  /** What a stream in `#starting` counts. Small values show subscriptions, which may overflow if they are held. */
-  #firstChunkBytes = FIRST_CHUNK_BYTES;
   #nextId = 1;
 
   constructor(writer: FrameWriter, effects: StreamEffects, options: StreamSenderOptions) {
@@ -122,11 +118,13 @@ export class StreamSender {
     return this.#nextId;
   }
 
-  open(credit: number, source: ChunkSource): OutgoingStream {
-    const stream = new OutgoingStream(this.#nextId++, credit, source);
+  /** Opens a stream of a message of this type, or of its reply. */
+  open(credit: number, source: ChunkSource, messageType: string): OutgoingStream {
+    const gate = this.#gates.get(messageType) ?? new StartGate(this.#waitingBytesMax, (stream) => this.#start(stream));
+    this.#gates.set(messageType, gate);
+    const stream = new OutgoingStream(this.#nextId++, credit, source, gate);
     this.#streams.set(stream.id, stream);
-    this.#held.add(stream);
-    this.#startHeld();
+    gate.add(stream);
     this.#effects.counted(1);
     return stream;
   }
@@ -152,9 +150,9 @@ export class StreamSender {
     }
     const chunk: QueuedChunk = { rest: bytes, copy: undefined, kind, partKind: isTooLarge ? kind : "part" };
     stream.chunks.push(chunk);
-    if (kind === "value" && this.#held.size > 0) this.#firstChunkBytes = Math.min(bytes.length, FIRST_CHUNK_BYTES);
-    this.#starting.delete(stream);
+    if (kind === "value") stream.gate.noteValue(bytes.length);
     this.#count(stream, bytes.length + PIECE_OVERHEAD);
+    stream.gate.remove(stream);
     // Small chunks have more room, so that they need not take turns with a transfer.
     const hasRoom = this.#writer.length < (bytes.length < PIECE_BYTES_MIN ? 2 : 1) * BATCH_BYTES;
     if (hasRoom && stream.chunks.length === 1 && stream.sent < stream.limit) this.#writePiece(stream);
@@ -171,8 +169,7 @@ export class StreamSender {
     if (stream.state !== "open") return;
     stream.state = "draining";
     stream.fault = fault;
-    this.#starting.delete(stream);
-    this.#startHeld();
+    stream.gate.remove(stream);
     this.#advance(stream);
   }
 
@@ -192,8 +189,8 @@ export class StreamSender {
     const stream = this.#streams.get(id);
     if (stream === undefined) return;
     if (limit >= REPLY_CREDIT) {
-      if (this.#held.delete(stream)) stream.state = "open";
-      if (this.#starting.delete(stream)) this.#startHeld();
+      if (stream.state === "held") stream.state = "open";
+      stream.gate.remove(stream);
     }
     stream.limit = Math.max(stream.limit, limit);
     this.#advance(stream);
@@ -205,8 +202,7 @@ export class StreamSender {
     if (stream === undefined) return;
     this.#streams.delete(id);
     this.#turns.delete(stream);
-    this.#held.delete(stream);
-    this.#starting.delete(stream);
+    stream.gate.remove(stream);
     this.#count(stream, -stream.queued);
     stream.state = "ended";
     stream.source.stop(ending);
@@ -224,26 +220,19 @@ export class StreamSender {
 
   /** Stops every source, because the connection has ended. */
   lost(error: Error): void {
-    this.#held.clear();
+    for (const gate of this.#gates.values()) gate.close();
     for (const id of this.#streams.keys()) this.release(id, { by: "self", error });
   }
 
   #count(stream: OutgoingStream, bytes: number): void {
     stream.queued += bytes;
     this.#queued += bytes;
-    if (this.#held.size > 0) this.#startHeld();
+    stream.gate.count(bytes);
   }
 
-  /** Starts as many streams without a reader as there is room for. */
-  #startHeld(): void {
-    for (const stream of this.#held) {
-      if (this.#queued + this.#starting.size * this.#firstChunkBytes >= this.#waitingBytesMax) return;
-      this.#held.delete(stream);
-      this.#starting.add(stream);
-      stream.state = "open";
-      this.#advance(stream);
-    }
-    this.#firstChunkBytes = FIRST_CHUNK_BYTES;
+  #start(stream: OutgoingStream): void {
+    stream.state = "open";
+    this.#advance(stream);
   }
 
   /** Takes the next step that the stream's chunks and credit allow. */

@@ -9,7 +9,7 @@ test("StreamSender.fill() appends only a few pieces for each write, even if the 
   const writer = new FrameWriter();
   const bytes = new Uint8Array(32 * PIECE_BYTES_MAX);
   const sender = new StreamSender(writer, { wantFlush() {}, counted() {} }, { frameBytesMax: bytes.length });
-  const stream = sender.open(2 * bytes.length, { resume() {}, stop() {} });
+  const stream = sender.open(2 * bytes.length, { resume() {}, stop() {} }, "get");
   sender.send(stream, { kind: "bytes", bytes });
   while (stream.queued > 0) {
     sender.fill();
@@ -23,7 +23,7 @@ test("StreamSender.fill() appends only a few pieces for each write, even if the 
 test("StreamSender.send() throws for a large chunk, but takes a small one, once 512 MiB wait for a server's client", () => {
   const options = { frameBytesMax: 2 ** 24, waitingBytesMax: 2 ** 24 };
   const sender = new StreamSender(new FrameWriter(), { wantFlush() {}, counted() {} }, options);
-  const stream = sender.open(0, { resume() {}, stop() {} });
+  const stream = sender.open(0, { resume() {}, stop() {} }, "get");
   // A value is not copied, so all chunks share their memory.
   const large = { kind: "value", bytes: new Uint8Array(2 ** 24) } as const;
   for (let n = 0; n < 32; n++) sender.send(stream, large);
