@@ -8,7 +8,7 @@
 import { lineOf } from "../../base/data/short_text.ts";
 import { warn } from "../../base/log.ts";
 import { VALUE_LENGTH_MAX } from "../../keyed/limits.ts";
-import { heapLimits } from "./heap.ts";
+import { heapLimits } from "../../base/platform/heap.ts";
 import { bulkLength } from "./memory_pressure.ts";
 
 /** The share of the heap that one history may take. It is high, so that a history which fits is not held. */

@@ -14,7 +14,7 @@ import { stopIfIdle } from "../../actor/runtime/life/idle_timer.ts";
 import type { CommitGate } from "../actor/gate.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import { BUSY_ACTORS_SKIPPED_MAX, HEAP_BYTES_PER_BULK_CHARACTER, LARGE_LENGTH, LOW_MEMORY_SHARE } from "../limits.ts";
-import { heapLimits, heapUsed } from "./heap.ts";
+import { heapLimits, heapUsed } from "../../base/platform/heap.ts";
 
 /** A limit on how many items of one type a process keeps in memory. */
 export interface MemoryLimit {

@@ -5,7 +5,7 @@ import { needs } from "../../../support/permissions.ts";
 
 needs("run");
 
-const HEAP = new URL("../../../../src/durable/memory/heap.ts", import.meta.url);
+const HEAP = new URL("../../../../src/base/platform/heap.ts", import.meta.url);
 
 /** The old space in MB, if the runtime reports a limit of 1,000 MB, of which 100 are used and 800 are available. */
 async function oldSpaceOn(runtime: "Deno" | "Node.js" | "Bun", ...execArgv: string[]): Promise<number> {
