@@ -101,7 +101,7 @@ export async function whenIdle(target: ActorSystem | AnyAddr, options?: WhenIdle
       // Handlers take no virtual time, so a test need not advance its clock while they make progress.
       const isVirtualTime = clock.tickMs === 0;
       if (isVirtualTime && scheduler.turns !== turnsBefore) continue;
-      wait?.noteIfStuck(busy, leftMs);
+      wait?.noteIfStuck(busy);
       const pollMs = POLL_MS + Math.floor(runtime.living / ACTORS_PER_MS);
       await sleep(clock, Math.min(leftMs, pollMs));
     }

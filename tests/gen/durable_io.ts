@@ -5,7 +5,6 @@ await import("../src/durable/actor/state/snapshots_test.ts");
 await import("../src/durable/actor/upgrade/renames_test.ts");
 await import("../src/durable/delivery/in_memory_stored_tells_test.ts");
 await import("../src/durable/guarantees_test.ts");
-await import("../src/durable/memory/heap_test.ts");
 await import("../src/durable/presence/shard_presence_test.ts");
 await import("../src/durable/projection/projection_test.ts");
 await import("../src/durable/releases/stored_test.ts");

@@ -14,7 +14,7 @@ type Of<A> = A extends fc.Arbitrary<infer T> ? T : never;
 /** An actor's number. The root is the most likely, because it has the most descendants. */
 const anyActor = fc.oneof(fc.constant(0), fc.nat(8));
 
-/** Awaited tells to one actor. A longer loop may hold up a restart, as the known limits say. */
+/** Awaited tells to one actor. A longer loop may delay a restart until its stop timeout. */
 const anyBurst = fc.record({
   to: anyActor,
   count: fc.constantFrom<number>(0, 1, 2, RELEASED_MAX),

@@ -14,14 +14,17 @@ async function unread(count: number, open: (sleep: (ms: number) => Promise<void>
       sources.push(open(this.sleep, sources.length));
       return sources.at(-1)!.stream;
     }
+    subscribe(): ReadableStream<unknown> {
+      return this.get();
+    }
   }
-  const Api = protocol(Files, ["get"]);
+  const Api = protocol(Files, ["get", "subscribe"]);
   const create = (sleep: Files["sleep"]) => Object.assign(new Files(), { sleep });
   const { sim, client } = await serve(create, Api, { bind: { sendBytesMax: 1_000_000 } });
   const files = ask(client.remoteAddr("main", Api));
   const streams = await sim.run(Promise.all(Array.from({ length: count }, () => files.get())));
   await sim.advance(1_000);
-  return { sim, streams, started: () => sources.filter(({ pulled }) => pulled > 0).length };
+  return { sim, files, streams, started: () => sources.filter(({ pulled }) => pulled > 0).length };
 }
 
 const CHUNK = new Uint8Array(300_000);
@@ -62,4 +65,12 @@ test("one small chunk starts all subscriptions that have no reader, so that a bu
     (sleep, n) => new Source(() => n === 0 ? sleep(500).then(() => "news") : new Promise(() => {}), 1),
   );
   assertEquals(started(), 40);
+});
+
+test("unread downloads hold back no subscription, and its small items start no further download", async () => {
+  const { sim, files, started } = await unread(40, (_, n) => new Source(() => n < 40 ? CHUNK : "news", 2));
+  const downloads = started();
+  await sim.run(Promise.all(Array.from({ length: 100 }, () => files.subscribe())));
+  await sim.advance(1_000);
+  assertEquals(started(), downloads + 100);
 });

@@ -30,12 +30,12 @@ export class IdleWait {
   }
 
   /** Adds the wait for `busy` to the wait-for graph if the handler is stuck, in place of a wait for another actor. */
-  noteIfStuck(busy: Cell, timeoutMs: number): void {
+  noteIfStuck(busy: Cell): void {
     const waiter = this.#waiter;
     const isStuck = waiter.isBusy && waiter.mailboxIfAny?.taken === this.#turn && this.#clock.now() >= this.#stuckAt;
     if (!isStuck || busy === waiter || busy === this.#noted?.to) return;
     this.end();
-    this.#noted = { to: busy, isDone: false, isForRoom: false, timeoutMs };
+    this.#noted = { to: busy, isDone: false, isForRoom: false };
     noteWait(waiter, this.#noted);
   }
 

@@ -5,20 +5,14 @@
  * until its siblings have ended and the older ones have started. The actors that it waits for are its _blockers_. If a
  * blocker awaits a tell to that actor's full mailbox, or to an actor that waits for it, neither can continue.
  *
- * Such a tell is _released_: its sender gets "sent" and continues, while the message keeps its place among the waiting
- * senders. So the order of messages stays, and the mailbox keeps its bound for all other senders.
- *
- * A receiver only seems to wait if it does not await its own send. It then keeps taking messages, and a batch of tells
- * to it must keep its backpressure. So `held_batch.ts` postpones the release of such a batch.
+ * That is a cycle of tells, which `deadlocks.ts` breaks like any other.
  *
  * An ask has no such way out. One that keeps a member from ending, and waits for a suspended member, fails.
  * @module
  */
 
-import { BATCH_RELEASED_AFTER_MS, RELEASED_MAX } from "../../../base/limits.ts";
 import type { Cell } from "../life/cell.ts";
 import { closedErrorOf, isBelow, PendingAsk } from "./ask.ts";
-import { HeldBatch } from "./held_batch.ts";
 import type { Waiter } from "./waiter.ts";
 import { isReleasable, type Wait, waitsOf } from "./waits.ts";
 
@@ -39,30 +33,23 @@ export function releasableTellsOf(cells: readonly Cell[]): Waiter[] {
     for (const cell of list) {
       const blockers = blockersOf(cell);
       if (blockers !== undefined) lists.add(blockers);
-      const waits = cell.mailboxIfAny?.waits;
-      if (!cell.isBusy || waits === undefined || waits.released >= RELEASED_MAX) continue;
-      for (const wait of waitsOf(cell)) if (isReleasable(wait)) tells.push(wait);
+      for (const wait of cell.isBusy ? waitsOf(cell) : []) if (isReleasable(wait)) tells.push(wait);
     }
   }
   return tells;
 }
 
-/** Releases the tells of `blockers` whose receiver waits for these blockers. */
-export function releaseTellsOf(blockers: readonly Cell[]): void {
-  for (const [to, tells] of Map.groupBy(releasableTellsOf(blockers), ({ to }) => to)) {
-    if (!waitsFor(to, blockers)) continue;
-    const isUndecided = mayOnlySeemToWait(to, blockers);
-    for (const [sender, batch] of Map.groupBy(tells, ({ from }) => from!)) {
-      const waits = sender.mailbox.waits!;
-      if (isUndecided && batch.length > RELEASED_MAX && HeldBatch.isAffordableFor(sender)) {
-        // The batch counts as released, so that no later search walks through it again.
-        waits.released += batch.length;
-        new HeldBatch(sender, to, batch).check();
-      } else {
-        for (const tell of batch) if (to.mailbox.senderQueue.release(tell)) waits.released++;
-      }
-    }
-  }
+/**
+ * The cycles through a restart that waits for `blockers`. Each has a blocker's newest tell to one receiver, and then the
+ * waits through which that receiver waits for these blockers.
+ */
+export function restartCyclesOf(blockers: readonly Cell[]): [Waiter, ...Wait[]][] {
+  return [...Map.groupBy(releasableTellsOf(blockers), ({ to }) => to)].flatMap(([to, tells]) => {
+    const path = pathTo(blockers, to);
+    if (path === undefined) return [];
+    const newest = new Map(tells.map((tell) => [tell.from, tell]));
+    return Array.from(newest.values(), (tell): [Waiter, ...Wait[]] => [tell, ...path]);
+  });
 }
 
 /** Fails the asks through which ending `blockers` wait for a sibling that waits for their end. */
@@ -79,24 +66,16 @@ export function failAsksOf(blockers: readonly Cell[]): void {
   }
 }
 
-/** Whether a receiver may yet turn out not to await the sends through which it waits for `blockers`. */
-function mayOnlySeemToWait(receiver: Cell, blockers: readonly Cell[]): boolean {
-  if (blockersOf(receiver) !== undefined) return false;
-  // A send with a short timeout ends before the delay does, so the delay cannot show whether the receiver awaits it.
-  const shortWaits = waitsOf(receiver).filter(({ isDone, timeoutMs }) =>
-    !isDone && timeoutMs <= BATCH_RELEASED_AFTER_MS
-  );
-  return !shortWaits.some(({ to }) => waitsFor(to, blockers));
-}
-
-/** Whether an actor waits for `blockers`, directly or through other handlers and restarts. */
-function waitsFor(start: Cell, blockers: readonly Cell[]): boolean {
-  const reached = new Set([start]);
-  for (const cell of reached) {
+/** The waits through which an actor waits for `blockers`, directly or through other handlers and restarts, if any. */
+function pathTo(blockers: readonly Cell[], start: Cell): readonly Wait[] | undefined {
+  const paths = new Map<Cell, readonly Wait[]>([[start, []]]);
+  for (const [cell, path] of paths) {
     const own = blockersOf(cell);
-    if (own === blockers) return true;
-    for (const blocker of own ?? []) reached.add(blocker);
-    for (const { to, isDone } of cell.isBusy ? waitsOf(cell) : []) if (!isDone) reached.add(to);
+    if (own === blockers) return path;
+    for (const blocker of own ?? []) if (!paths.has(blocker)) paths.set(blocker, path);
+    for (const wait of cell.isBusy ? waitsOf(cell) : []) {
+      if (!wait.isDone && !paths.has(wait.to)) paths.set(wait.to, [...path, wait]);
+    }
   }
-  return false;
+  return undefined;
 }

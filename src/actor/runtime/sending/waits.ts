@@ -18,8 +18,6 @@ export interface Wait {
   readonly isDone: boolean;
   /** Whether the sender waits only for mailbox capacity. An asker also waits for the reply. */
   readonly isForRoom: boolean;
-  /** A lower bound of the wait's timeout, in milliseconds. */
-  readonly timeoutMs: number;
   /** See {@linkcode Waiter.mayBeReleased}. Also false for an ask from before the current hook. */
   mayBeReleased?: boolean;
 }
@@ -42,8 +40,10 @@ export class Waits {
   cycle: readonly Cell[] | undefined;
   /** Whether the actor has had side work. The asks of other actors save a second lookup of the async context. */
   hasSideWork = false;
-  /** How many tells of the current handler or hook were released. See `restart_waits.ts`. */
+  /** How many tells of the current handler or hook were released. */
   released = 0;
+  /** When a restart last released some of those. */
+  releasedAt = 0;
   /** The turn that the waits belong to. Sends that an earlier turn did not await block nothing. */
   #turn = -1;
   /** The latest wait, kept apart because most handlers wait for one thing at a time. */
@@ -79,6 +79,11 @@ export class Waits {
     return this.#last?.isDone === false || (this.#others?.some(({ isDone }) => !isDone) ?? false);
   }
 
+  /** How many tells of the turn with this number were released. */
+  releasedIn(turn: number): number {
+    return this.#turn === turn ? this.released : 0;
+  }
+
   /** The waits of the turn with this number, including finished ones. */
   of(turn: number): readonly Wait[] {
     return this.#turn === turn && this.#last !== undefined ? [...this.#others ?? [], this.#last] : [];
@@ -94,6 +99,11 @@ export function waitsOf({ mailboxIfAny: mailbox }: Cell): readonly Wait[] {
 export function isWaiting(cell: Cell): boolean {
   const { mailboxIfAny: mailbox } = cell;
   return mailbox?.waits?.isWaiting(mailbox.taken) ?? false;
+}
+
+/** How many tells of an actor's current handler were released. */
+export function releasedOf({ mailboxIfAny: mailbox }: Cell): number {
+  return mailbox?.waits?.releasedIn(mailbox.taken) ?? 0;
 }
 
 /** The oldest wait of the current handler that has not ended. */
@@ -113,14 +123,9 @@ export function awaitedBy(cells: readonly Cell[]): Set<Cell> {
   return awaited;
 }
 
-/** Whether an actor was found in a deadlock since its current handler began. */
-export function isInDeadlock({ mailboxIfAny: mailbox }: Cell): boolean {
-  return mailbox !== undefined && mailbox.waits?.stuckIn === mailbox.taken;
-}
-
 /** The actors that were found waiting for each other while the current handler of this one ran, if any. */
-export function cycleOf(cell: Cell): readonly Cell[] | undefined {
-  return cell.isBusy && isInDeadlock(cell) ? cell.mailbox.waits!.cycle : undefined;
+export function cycleOf({ isBusy, mailboxIfAny: mailbox }: Cell): readonly Cell[] | undefined {
+  return isBusy && mailbox?.waits?.stuckIn === mailbox?.taken ? mailbox?.waits?.cycle : undefined;
 }
 
 /** The maximum number of actors of a cycle that a message lists. */

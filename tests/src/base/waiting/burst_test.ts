@@ -2,7 +2,7 @@ import { assertEquals, assertLess } from "@std/assert";
 import type { Addr, SendResult } from "../../../../mod.ts";
 import { WAITING_MAX } from "../../../../src/base/limits.ts";
 import { test } from "../../../support/pure.ts";
-import { act, type Do, hang, Stage } from "../../../support/scripted.ts";
+import { act, type Do, hang, Scripted, Stage } from "../../../support/scripted.ts";
 
 const nothing = act(() => {});
 
@@ -35,4 +35,71 @@ test("a flood that lasts for many turns of the event loop is refused", async () 
     await stage.clock.advance(1_000);
   }
   assertLess(-sink.desiredSize!, 2 * WAITING_MAX + 2_001);
+});
+
+test("a lasting overload returns to the bound, and a new burst needs a queue that has drained", async () => {
+  await using stage = new Stage();
+  const sink = await stage.spawn("overloaded");
+  let handled = 0;
+  const slow = act((ctx) => ++handled % 1_000 === 0 && ctx.sleep(250));
+  let mostWaiting = 0;
+  for (let step = 0; step < 56; step++) {
+    for (let n = 0; n < 2_000; n++) sink.doSend(slow);
+    if (step >= 48) mostWaiting = Math.max(mostWaiting, -sink.desiredSize!);
+    await stage.clock.advance(250);
+  }
+  assertEquals(mostWaiting, WAITING_MAX);
+  await stage.clock.advance(5_000);
+  assertEquals(new Set(await burst(sink, 30_000)), new Set(["sent"]));
+});
+
+test("a tell may wait behind a burst that is draining, and so may a second burst once there is room", async () => {
+  await using stage = new Stage();
+  const table = await stage.spawn("slow-table");
+  let handled = 0;
+  const slow = act((ctx) => ++handled % 1_000 === 0 && ctx.sleep(1_000));
+  const results = Array.from({ length: 15_000 }, () => table.doSend(slow));
+  await stage.clock.advance(2_000);
+  results.push(table.doSend(slow));
+  await stage.clock.advance(6_000);
+  results.push(...Array.from({ length: 25_000 }, () => table.doSend(nothing)));
+  await stage.clock.advance(10_000);
+  assertEquals(new Set(await Promise.all(results)), new Set(["sent"]));
+});
+
+/** Keeps an actor busy for a minute, and floods it until senders are refused. */
+async function flood(stage: Stage, sink: Addr<Do>): Promise<void> {
+  sink.doSend(act((ctx) => ctx.sleep(60_000)));
+  burst(sink, WAITING_MAX + 300);
+  await stage.clock.advance(1_000);
+  burst(sink, 2 * WAITING_MAX);
+}
+
+test("an actor has one place above the bound, also if it does not await its tells", async () => {
+  await using stage = new Stage();
+  const sink = await stage.spawn("flooded");
+  await flood(stage, sink);
+  const router = await stage.spawn("router");
+  const results: SendResult[] = [];
+  for (let n = 0; n < 3; n++) router.doSend(act(() => void sink.doSend(nothing).then((it) => results.push(it))));
+  await stage.clock.advance(60_000);
+  assertEquals(results, ["full", "full", "sent"]);
+});
+
+test("actors that have ended leave a limited number of places above the bound behind, until those are free", async () => {
+  await using stage = new Stage();
+  const sink = await stage.spawn("flooded");
+  await flood(stage, sink);
+  const before = sink.desiredSize!;
+  for (let n = 0; n < WAITING_MAX + 10; n++) {
+    const request = stage.system.spawn(() => new Scripted());
+    await request.send(act(() => void sink.doSend(nothing)));
+    await stage.system.stop(request);
+  }
+  assertEquals(before - sink.desiredSize!, WAITING_MAX);
+  await stage.clock.advance(60_000);
+  await flood(stage, sink);
+  const result = (await stage.spawn("patient")).send(act(() => sink.doSend(nothing)), { timeout: Infinity });
+  await stage.clock.advance(60_000);
+  assertEquals(await result, "sent");
 });

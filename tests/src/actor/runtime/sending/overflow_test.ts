@@ -256,3 +256,50 @@ test("a cycle of asks is not logged as one of tells, although a feed of an idle 
   await stage.clock.advance(60_000);
   assertEquals(log.records, []);
 });
+
+for (const stages of [1, 3]) {
+  test(`an importer keeps its backpressure while the last of ${stages} stages reports progress to it`, async () => {
+    await using stage = new Stage();
+    const ring = await Promise.all(Array.from({ length: stages + 1 }, (_, n) => stage.spawn(`import-${stages}-${n}`)));
+    const chunks = { written: 0, mostInMemory: 0 };
+    const write = act(async (ctx) => {
+      await tellMany(ring[0]!, 2);
+      if (++chunks.written % 100 === 0) await ctx.sleep(1);
+    });
+    const chunkFor = (n: number): Do => n === stages ? write : act(() => ring[n + 1]!.doSend(chunkFor(n + 1)));
+    ring[0]!.doSend(act(async () => {
+      for (let read = 1; read <= 10_000; read++) {
+        chunks.mostInMemory = Math.max(chunks.mostInMemory, read - chunks.written);
+        await ring[1]!.doSend(chunkFor(1));
+      }
+    }));
+    await stage.clock.advance(1_000);
+    assertEquals(chunks.written, 10_000);
+    assertLess(chunks.mostInMemory, 300 * (stages + 2));
+  });
+}
+
+test("a stage that is fed from outside keeps pace with a slow stage that sends it several reports", async () => {
+  await using stage = new Stage();
+  const parser = await stage.spawn("fed-parser", {}, { capacity: 16 });
+  const writer = await stage.spawn("fed-writer", {}, { capacity: 16 });
+  const chunks = { written: 0, mostWaiting: 0 };
+  const write = act(async (ctx) => {
+    chunks.mostWaiting = Math.max(chunks.mostWaiting, -writer.desiredSize!);
+    await tellMany(parser, 10);
+    await ctx.sleep(1);
+    chunks.written++;
+  });
+  tellMany(parser, 1_000, act(() => writer.doSend(write)));
+  await stage.clock.advance(2_000);
+  assertEquals(chunks.written, 1_000);
+  assertLess(chunks.mostWaiting, 50);
+});
+
+test("two producers that tell each other both finish", async () => {
+  await using stage = new Stage();
+  const peers = [await stage.spawn("peer-a"), await stage.spawn("peer-b")];
+  const results = peers.map((peer, n) => peer.send(act(() => tellMany(peers[1 - n]!, 5_000))));
+  await stage.clock.settle();
+  assertEquals(await Promise.all(results), [{ sent: 5_000 }, { sent: 5_000 }]);
+});

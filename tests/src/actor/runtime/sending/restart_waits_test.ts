@@ -11,9 +11,9 @@ import {
 import { Inspection } from "../../../../../src/actor/inspection.ts";
 import { loadOf } from "../../../../../src/actor/runtime/running/load.ts";
 import { cellOf } from "../../../../../src/actor/runtime/sending/sending.ts";
-import { Waits } from "../../../../../src/actor/runtime/sending/waits.ts";
-import { BATCH_RELEASED_AFTER_MS, RELEASED_MAX } from "../../../../../src/base/limits.ts";
+import { RELEASED_MAX } from "../../../../../src/base/limits.ts";
 import { test } from "../../../../support/pure.ts";
+import { recordLog } from "../../../../support/recorded_log.ts";
 import {
   act,
   boom,
@@ -139,15 +139,6 @@ test("a group restarts although started tells a parent that waits for a younger 
   await family.run("parent", () => family.tell("worker"));
   await family.clock.advance(10);
   assertEquals(family.handled.toSorted(), [0, 1, 2]);
-});
-
-test("a group restarts although the tells of stopped have used up a small maxWaiting", async () => {
-  await using family = new Family();
-  const script = { ...afterRestart(() => family.tell("log")), stopped: () => family.tell("log") };
-  await family.start({ first: { script }, log: { capacity: 1, maxWaiting: 1, strategy } }, { children: "one-for-all" });
-  await family.crash("log");
-  await family.clock.advance(10);
-  assertEquals(family.handled, [0, 1]);
 });
 
 test("a handler and the stopped hook after it may each have eight tells released", async () => {
@@ -276,16 +267,6 @@ test("a drain after a restart handles the released tells", async () => {
   assertEquals(family.handled, upTo(5));
 });
 
-test("released tells leave the overflow to a parent that tells itself", async () => {
-  await using family = new Family();
-  await family.start(childrenOf(4), { maxWaiting: 4 });
-  await family.run("parent", (ctx) => ctx.sleep(10).then(boom));
-  await family.run("parent", () => family.tell("parent", 3));
-  for (const n of upTo(4)) await family.run(`child${n}`, () => family.tell("parent"));
-  await family.clock.advance(10);
-  assertEquals(family.handled, upTo(7));
-});
-
 test("released tells count against maxWaiting only until they are handled", async () => {
   await using family = new Family();
   await family.start(childrenOf(4), { maxWaiting: 4 });
@@ -386,76 +367,20 @@ test("a restart with more released tells than a ManualClock allows busy macrotas
 
 // Batches of tells to a relay, which sends to the restarting parent.
 
-/** Restarts the parent. Its child's `stopped` has `count` tells waiting at once for a relay that does `pass`. */
-async function flush(family: Family, count: number, pass: Do["run"], child: Child = {}) {
-  const relay = await family.spawn("relay", {}, { capacity: 1 });
-  family.addrs.set("relay", relay);
-  const send = () => relay.doSend(act(pass)).then((result) => family.results.push(result));
-  // One tell enters the mailbox, and another as soon as the relay has taken that.
-  await family.start({ child: { ...child, script: { stopped: () => Promise.all(upTo(count + 2).map(send)) } } });
-  await family.crash();
-  await family.clock.advance(10);
-  return () => family.log.includes("+parent");
-}
-
 const toParent = (family: Family, options?: SendOptions) => family.addrs.get("parent")!.doSend(nothing, options);
 
-test("a batch keeps its back-pressure if its receiver does not await its tell to the parent", async () => {
+test("a batch in stopped is released at once, also after a few single tells", async () => {
   await using family = new Family();
-  await flush(family, 100, (ctx) => {
-    toParent(family);
-    return ctx.sleep(10);
-  });
-  await family.clock.advance(500);
-  assertEquals(family.results.length, 52);
-});
-
-test("a batch keeps its back-pressure although its receiver asks another actor with a short timeout", async () => {
-  await using family = new Family();
-  const cache = await family.spawn("cache");
-  await flush(family, 100, () => {
-    const reply = cache.send(act((ctx) => ctx.sleep(10)), { timeout: 50 });
-    toParent(family);
-    return reply;
-  });
-  await family.clock.advance(500);
-  assertLess(family.results.length, 60);
-});
-
-test("a batch keeps its back-pressure although its receiver has aborted a tell with a short timeout", async () => {
-  await using family = new Family();
-  await flush(family, 100, (ctx) => {
-    const controller = new AbortController();
-    toParent(family, { timeout: 50, signal: controller.signal });
-    toParent(family);
-    controller.abort();
-    return ctx.sleep(10);
-  });
-  await family.clock.advance(500);
-  assertLess(family.results.length, 60);
-});
-
-test("a batch is released once its receiver has been stuck for a while, also at a fractional time", async () => {
-  for (const startMs of upTo(10).map((n) => 1_000 + n / 10)) {
-    await using family = new Family();
-    await family.clock.advance(startMs);
-    const isBack = await flush(family, RELEASED_MAX + 1, () => toParent(family));
-    await family.clock.advance(BATCH_RELEASED_AFTER_MS - 1);
-    assertEquals(isBack(), false);
-    await family.clock.advance(3);
-    assertEquals(isBack(), true);
-  }
-});
-
-test("a batch is released if its receiver gets stuck in a later handler", async () => {
-  await using family = new Family();
-  const isBack = await flush(family, 100, (ctx, relay) => {
-    const sent = toParent(family);
-    relay.count++;
-    return relay.count < 5 ? ctx.sleep(10) : sent;
-  });
-  await family.clock.advance(40 + BATCH_RELEASED_AFTER_MS);
-  assertEquals(isBack(), true);
+  const relay = await family.spawn("relay", {}, { capacity: 1 });
+  const send = () => relay.doSend(act((ctx) => toParent(family).then(() => ctx.sleep(10))));
+  const stopped = async () => {
+    for (const _ of upTo(5)) await send();
+    await Promise.all(upTo(1_000).map(send));
+  };
+  await family.start({ child: { script: { stopped } } });
+  await family.crash();
+  await family.clock.advance(10);
+  assertEquals(family.log.includes("+parent"), true);
 });
 
 test("batches to two receivers that get stuck at different times are both released", async () => {
@@ -476,7 +401,7 @@ test("batches to two receivers that get stuck at different times are both releas
   assertEquals(family.log.includes("+parent"), true);
 });
 
-test("a held batch is released although its handler has ended, and only the stopped hook awaits it", async () => {
+test("a batch is released although its handler has ended, and only the stopped hook awaits it", async () => {
   await using family = new Family();
   const relay = await family.spawn("relay", {}, { capacity: 1 });
   let batch: Promise<unknown> | undefined;
@@ -491,7 +416,7 @@ test("a held batch is released although its handler has ended, and only the stop
   assertEquals(family.log.includes("+parent"), true);
 });
 
-test("a held batch is released if its receiver fails, and waits for a long backoff", async () => {
+test("a batch is released if its receiver fails, and waits for a long backoff", async () => {
   await using family = new Family();
   const slowly = SupervisorStrategy.restart(3, 10_000, { backoff: 60_000 });
   const relay = await family.spawn("relay", {}, { capacity: 1, strategy: slowly });
@@ -506,87 +431,6 @@ test("a held batch is released if its receiver fails, and waits for a long backo
   assertEquals(family.log.includes("+parent"), true);
 });
 
-test("a held batch keeps its back-pressure through the short backoffs of its receiver", async () => {
-  await using family = new Family();
-  const quickly = SupervisorStrategy.restart(100, 1, { backoff: 30 });
-  const relay = await family.spawn("relay", {}, { capacity: 1, strategy: quickly });
-  const pass = act(async (ctx) => {
-    toParent(family);
-    await ctx.sleep(5);
-    throw new Error("It breaks");
-  });
-  const send = () => relay.doSend(pass).then((result) => family.results.push(result));
-  await family.start({ child: { script: { stopped: () => Promise.all(upTo(50).map(send)) } } });
-  await family.crash();
-  await family.clock.advance(500);
-  assertLess(family.results.length, 20);
-});
-
-test("the release of a held batch does not count the tells that the mailbox has taken meanwhile", async () => {
-  await using family = new Family();
-  await flush(family, 20, (ctx, relay) => {
-    toParent(family);
-    relay.count++;
-    return ctx.sleep(relay.count < 5 ? 10 : 200);
-  });
-  await family.clock.advance(10_000);
-  assertEquals(new Inspection(family.system).mailboxes(), { queued: 0, full: 0, waiting: 0 });
-  assertEquals(cellOf(family.addrs.get("relay")!)!.mailbox.waiting, 0);
-});
-
-test("eight tells at once to a stuck receiver are released immediately", async () => {
-  await using family = new Family();
-  const isBack = await flush(family, RELEASED_MAX, () => toParent(family));
-  assertEquals(isBack(), true);
-});
-
-test("a batch is released immediately if its sender has a short stop timeout", async () => {
-  await using family = new Family();
-  const isBack = await flush(family, 100, () => toParent(family), { stopTimeout: 50 });
-  assertEquals(isBack(), true);
-});
-
-test("a batch that was held back is released after half of its sender's stop timeout", async () => {
-  for (const reports of [1, Infinity]) {
-    await using family = new Family();
-    const isBack = await flush(family, 1_000, (ctx, relay) => {
-      if (relay.count++ < reports) toParent(family);
-      return ctx.sleep(20);
-    });
-    await family.clock.advance(2_400);
-    const before = isBack();
-    await family.clock.advance(200);
-    assertEquals({ before, after: isBack() }, { before: false, after: true }, `${reports} reports`);
-  }
-});
-
-test("the turns of a receiver do not each walk through a batch that is held back", async () => {
-  await using family = new Family();
-  await flush(family, 500, (ctx) => {
-    toParent(family);
-    return ctx.sleep(1);
-  });
-  const { of } = Waits.prototype;
-  let visited = 0;
-  Waits.prototype.of = function (turn) {
-    const waits = of.call(this, turn);
-    visited += waits.length;
-    return waits;
-  };
-  try {
-    await family.clock.advance(400);
-  } finally {
-    Waits.prototype.of = of;
-  }
-  assertLess(visited, 10_000);
-});
-
-test("a batch is released immediately if its receiver's tell has a short timeout", async () => {
-  await using family = new Family();
-  const isBack = await flush(family, 100, () => toParent(family, { timeout: 50 }));
-  assertEquals(isBack(), true);
-});
-
 test("a batch to a failed member is released although that member's stopped hook is running", async () => {
   await using family = new Family();
   const stopped = () => family.pause(20).then(() => Promise.all(upTo(20).map(() => family.tell("second"))));
@@ -598,12 +442,66 @@ test("a batch to a failed member is released although that member's stopped hook
   assertEquals(family.handled, upTo(20));
 });
 
-test("no timer of a waiting batch outlives a shutdown", async () => {
+// The started hook of a group's member, which no stop timeout ends.
+
+/** Restarts a group whose older member then runs `started`. The mailbox of the younger one, "worker", is full. */
+async function restartGroup(family: Family, started: (ctx: Context<Do>) => unknown, worker: Child = {}) {
+  const older = { script: { started: (ctx: Context<Do>) => ctx.restarts > 0 && started(ctx) } };
+  await family.start({ older, worker: { capacity: 1, strategy, ...worker } }, { children: "one-for-all" });
+  await family.crash("worker");
+  await family.clock.advance(10);
+}
+
+test("a group restarts although started tells a younger member in a long loop", async () => {
   await using family = new Family();
-  await flush(family, 100, () => toParent(family));
-  await family.system.shutdown();
-  await family.clock.runUntilIdle();
-  assertEquals(family.clock.now(), 10);
+  await restartGroup(family, () => family.tell("worker", 1_000));
+  await family.clock.advance(7_000);
+  assertEquals(family.handled, upTo(1_000));
+});
+
+test("a feed that a slow started hook has begun runs only a little ahead of a younger member", async () => {
+  await using family = new Family();
+  await restartGroup(family, (ctx) => {
+    family.tell("worker", 1_000);
+    return ctx.sleep(2_000);
+  });
+  await family.clock.advance(1_500);
+  assertEquals(family.results.length, 2 * RELEASED_MAX);
+});
+
+test("a batch in started keeps its back-pressure while its receiver's tells to a younger member overflow", async () => {
+  for (const isAwaited of [false, true]) {
+    await using family = new Family();
+    const relay = await family.spawn("relay", {}, { capacity: 1 });
+    const pass = act(async (ctx) => {
+      const sent = family.tell("worker");
+      await Promise.all([ctx.sleep(1), isAwaited && sent]);
+    });
+    let sent = 0;
+    await restartGroup(family, () => Promise.all(upTo(1_000).map(() => relay.doSend(pass).then(() => sent++))));
+    await family.clock.advance(500);
+    assertLess(sent, 510);
+    await family.clock.advance(600);
+    assertEquals(family.handled, upTo(1_000));
+  }
+});
+
+test("a tell of started that exceeds maxWaiting fails after 30 s, and the log names its cycle", async () => {
+  using log = recordLog();
+  await using family = new Family();
+  await restartGroup(family, () => family.tell("worker", 2), { maxWaiting: 1 });
+  await family.clock.advance(30_000);
+  assertEquals({ results: family.results, handled: family.handled }, { results: ["sent", "full"], handled: [0] });
+  assertStringIncludes(log.records[0]!.message, "/parent/older -> /parent/worker");
+});
+
+test("a child without a stop timeout ends although it tells its restarting parent in a long loop", async () => {
+  await using family = new Family();
+  await family.start({ child: { stopTimeout: Infinity } });
+  await family.crash();
+  await family.run("child", () => family.tell("parent", 100));
+  await family.clock.advance(5_000);
+  assertEquals(family.handled, upTo(100));
 });
 
 // The remedies of the manual's known limits.

@@ -1,0 +1,68 @@
+/**
+ * Chooses the tells of a cycle to release, so that the cycle moves and its producer keeps its backpressure.
+ *
+ * While all handlers of the cycle send few tells, all are released, and so they keep pace with each other. A handler
+ * that sends more is a producer. It keeps waiting, and only the tell that waits for the producer is released.
+ * @module
+ */
+
+import { MAILBOX_CAPACITY } from "../../../base/limits.ts";
+import { Overflow } from "./overflow.ts";
+import type { Waiter } from "./waiter.ts";
+import { releasedOf, type Wait, waitsOf } from "./waits.ts";
+
+/** How many tells of a handler are released before it counts as a producer. */
+const SHARE_MIN = MAILBOX_CAPACITY;
+
+/** Which further tells of a sender are released without another search. */
+interface PassTerms {
+  readonly cycle: readonly Wait[];
+  readonly allows: (tell: Waiter) => boolean;
+  /** How many tells of one handler. */
+  readonly share: number;
+  /** For how many further turns of the receiver. */
+  readonly turns: number;
+}
+
+/**
+ * Releases tells of a cycle, which lists its waits in order, as far as `allows` lets it. Returns one of the released
+ * tells, or undefined if none fits.
+ */
+export function breakCycle(cycle: readonly Wait[], allows: (tell: Waiter) => boolean = () => true): Wait | undefined {
+  const tells = cycle.filter(isForRoom).filter((tell) => allows(tell) && Overflow.of(tell.to).fits(tell));
+  const counts = tells.map((tell) => releasedOf(tell.from!) + tellsLike(tell).length);
+  const most = counts.reduce((a, b) => Math.max(a, b), 0);
+  if (tells.length > 1 && most <= SHARE_MIN) {
+    // Each handler may finish, although its receiver goes on. Otherwise the others would get ahead at each of its tells.
+    for (const tell of tells) release(tell, { cycle, allows, share: SHARE_MIN, turns: SHARE_MIN });
+    return tells[0];
+  }
+  const tell = tells.at(counts.indexOf(most) - 1);
+  // Two producers take turns, and doubling their shares keeps the searches few.
+  if (tell !== undefined) release(tell, { cycle, allows, share: tells.length > 1 ? 2 * most : Infinity, turns: 0 });
+  return tell;
+}
+
+/** The waiting tells of the same handler to the same mailbox as `tell`, including that one. */
+export function tellsLike({ from, to }: Waiter): Waiter[] {
+  return waitsOf(from!).filter(isForRoom).filter((tell) => tell.to === to && !tell.isDone);
+}
+
+/** Releases a handler's tells to one mailbox, and gives their sender a pass. */
+function release(tell: Waiter, { cycle, allows, share, turns }: PassTerms): void {
+  const from = tell.from!;
+  const turn = from.mailbox.taken;
+  // While a producer and the rest of the cycle wait, each later handler of the sender would close the same cycle.
+  const rest = cycle.filter((wait) => wait !== tell);
+  const isStillCycle = (): boolean => rest.some(isForRoom) && !rest.some(({ isDone }) => isDone);
+  Overflow.of(tell.to).release(tellsLike(tell).filter(allows), {
+    sender: from,
+    lastTurn: tell.to.mailbox.taken + turns,
+    left: Infinity,
+    covers: (next) => allows(next) && next.releasedBefore < share && (from.mailbox.taken === turn || isStillCycle()),
+  });
+}
+
+function isForRoom(wait: Wait): wait is Waiter {
+  return wait.isForRoom;
+}

@@ -1,0 +1,38 @@
+// The budget of bursts. Each case needs a process with a small heap.
+
+import { assertEquals } from "@std/assert";
+import { heavyTest, sampleOf } from "../../../support/long.ts";
+import { needs } from "../../../support/permissions.ts";
+
+needs("run");
+
+async function runInSmallHeap(command: "run" | "eval", ...rest: string[]): Promise<unknown> {
+  const args = [command, "--quiet", "--v8-flags=--max-old-space-size=160", ...rest];
+  const { success, stdout } = await new Deno.Command(Deno.execPath(), { args, stderr: "inherit" }).output();
+  return success ? JSON.parse(new TextDecoder().decode(stdout)) : "a crash";
+}
+
+heavyTest("a small heap survives floods, bursts and cycles, and each tell is handled or refused", async () => {
+  const program = new URL("./small_heap_program.ts", import.meta.url).href;
+  for (let seed = 1; seed <= sampleOf(5); seed++) {
+    const outcome = await runInSmallHeap("run", program, `${seed}`);
+    assertEquals(outcome, { withoutResult: 0, lost: 0, hasRefused: true }, `seed ${seed}`);
+  }
+});
+
+heavyTest("bursts count their buffers, and get their budget anew in a heap that has filled meanwhile", async () => {
+  const outcome = await runInSmallHeap(
+    "eval",
+    `import { BurstAllowance } from "${new URL("../../../../src/base/waiting/burst.ts", import.meta.url)}";
+    const clock = { now: () => 0, yield: () => new Promise(() => {}) };
+    const [first, second] = [new BurstAllowance(clock), new BurstAllowance(clock)];
+    const atFirst = first.admits(2);
+    globalThis.buffer = new Uint8Array(100e6);
+    const besideBuffer = second.admits(2);
+    first.fellTo(0);
+    second.fellTo(0);
+    globalThis.cache = Array.from({ length: 90 }, () => Array(125_000).fill(0.5));
+    console.log(JSON.stringify({ atFirst, besideBuffer, later: second.admits(2) }));`,
+  );
+  assertEquals(outcome, { atFirst: true, besideBuffer: false, later: true });
+});
