@@ -33,7 +33,7 @@ export function breakCycle(cycle: readonly Wait[], allows: (tell: Waiter) => boo
   const counts = tells.map((tell) => releasedOf(tell.from!) + tellsLike(tell).length);
   const most = counts.reduce((a, b) => Math.max(a, b), 0);
   if (tells.length > 1 && most <= SHARE_MIN) {
-    // Each handler may finish, although its receiver goes on. Otherwise the others would get ahead at each of its tells.
+    // A pass outlasts its receiver's turn, or the other actors would get ahead with each tell of one handler.
     for (const tell of tells) release(tell, { cycle, allows, share: SHARE_MIN, turns: SHARE_MIN });
     return tells[0];
   }

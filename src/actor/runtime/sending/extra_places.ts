@@ -21,7 +21,7 @@ export class ExtraPlaces {
     return true;
   }
 
-  /** Frees the place of a waiter that has left the queue, if it has one. */
+  /** Frees the place of a waiter that no longer waits, if it has one. */
   free(waiter: Waiter): void {
     const from = waiter.from!;
     const place = this.#places.get(from);

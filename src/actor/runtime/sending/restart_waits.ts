@@ -40,8 +40,8 @@ export function releasableTellsOf(cells: readonly Cell[]): Waiter[] {
 }
 
 /**
- * The cycles through a restart that waits for `blockers`. Each has a blocker's newest tell to one receiver, and then the
- * waits through which that receiver waits for these blockers.
+ * The cycles through a restart that waits for `blockers`. Each has a blocker's newest tell to one receiver, and then
+ * the waits through which that receiver waits for these blockers.
  */
 export function restartCyclesOf(blockers: readonly Cell[]): [Waiter, ...Wait[]][] {
   return [...Map.groupBy(releasableTellsOf(blockers), ({ to }) => to)].flatMap(([to, tells]) => {

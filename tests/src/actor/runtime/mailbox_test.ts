@@ -298,18 +298,3 @@ test("Mailbox.taken counts dequeued messages but not cleared ones", async () => 
   await clear(mailbox);
   assertEquals([mailbox.taken, mailbox.queued, await takeOne(mailbox)], [8, 0, undefined]);
 });
-
-test("Mailbox keeps to an explicit maxWaiting, even one that equals the default", () => {
-  class OnlyWait extends Waiter {
-    override get isOnlyWait(): boolean {
-      return true;
-    }
-  }
-  const waiting = [{}, { maxWaiting: WAITING_MAX }].map((options) => {
-    const mailbox = mailboxOf({ capacity: 1, ...options });
-    mailbox.accept(letter(0));
-    for (let n = 0; n <= WAITING_MAX; n++) mailbox.senderQueue.wait(new OnlyWait(letter(n)));
-    return mailbox.waiting;
-  });
-  assertEquals(waiting, [WAITING_MAX + 1, WAITING_MAX]);
-});

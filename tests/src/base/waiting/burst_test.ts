@@ -86,6 +86,27 @@ test("an actor has one place above the bound, also if it does not await its tell
   assertEquals(results, ["full", "full", "sent"]);
 });
 
+test("an actor has no place above a maxWaiting that the program has set", async () => {
+  await using stage = new Stage();
+  const sink = await stage.spawn("exact", {}, { maxWaiting: WAITING_MAX });
+  await flood(stage, sink);
+  assertEquals(await (await stage.spawn("sender")).send(act(() => sink.doSend(nothing))), "full");
+});
+
+test("an actor whose tell was released from a cycle has its place above the bound again", async () => {
+  await using stage = new Stage();
+  const [boss, worker] = [await stage.spawn("boss"), await stage.spawn("worker")];
+  const results: SendResult[] = [];
+  const report = act(async (ctx) => {
+    results.push(await boss.doSend(nothing));
+    ctx.runLater(10, act(async () => results.push(await boss.doSend(nothing))));
+  });
+  boss.doSend(act((ctx) => ctx.sleep(2_000).then(() => worker.send(report)).then(() => ctx.sleep(100))));
+  await flood(stage, boss);
+  await stage.clock.advance(70_000);
+  assertEquals(results, ["sent", "sent"]);
+});
+
 test("actors that have ended leave a limited number of places above the bound behind, until those are free", async () => {
   await using stage = new Stage();
   const sink = await stage.spawn("flooded");

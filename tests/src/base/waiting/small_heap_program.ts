@@ -1,5 +1,5 @@
-// Sends a random mixture of floods, bursts and cycles to stuck and slow actors, some of them remote, and prints what has
-// become of the tells. The argument is the seed.
+// Sends a random mixture of floods, bursts and cycles to stuck and slow actors, some of them remote, and prints what
+// has become of the tells. The argument is the seed.
 
 import { ActorSystem, type AddrOf, type ContextOf, MethodActor, setLogger, tell } from "../../../../mod.ts";
 import { MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../../remote/mod.ts";
