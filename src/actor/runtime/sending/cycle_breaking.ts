@@ -37,6 +37,7 @@ export function breakCycle(cycle: readonly Wait[], allows: (tell: Waiter) => boo
     for (const tell of tells) release(tell, { cycle, allows, share: SHARE_MIN, turns: SHARE_MIN });
     return tells[0];
   }
+  // The tell before the producer's own is the one that waits for the producer. A single tell is its own predecessor.
   const tell = tells.at(counts.indexOf(most) - 1);
   // Two producers take turns, and doubling their shares keeps the searches few.
   if (tell !== undefined) release(tell, { cycle, allows, share: tells.length > 1 ? 2 * most : Infinity, turns: 0 });

@@ -5,7 +5,7 @@
  * until its siblings have ended and the older ones have started. The actors that it waits for are its _blockers_. If a
  * blocker awaits a tell to that actor's full mailbox, or to an actor that waits for it, neither can continue.
  *
- * That is a cycle of tells, which `deadlocks.ts` breaks like any other.
+ * That is a cycle of tells, which `deadlocks.ts` breaks.
  *
  * An ask has no such way out. One that keeps a member from ending, and waits for a suspended member, fails.
  * @module
