@@ -178,9 +178,7 @@ class CycleSearch {
     if (tells.length === 0) return;
     const overflow = Overflow.of(this.#cell);
     if (overflow.fits(tells[0]!)) {
-      // A producer's pass ends early, and its receiver soon moves again. Only an actor that stays stuck doubles it.
-      const left = Math.max(PASS_TURNS, overflow.used);
-      overflow.release(tells, { sender: channel, lastTurn: this.#turn + PASS_TURNS, left });
+      overflow.release(tells, { sender: channel, lastTurn: this.#turn + PASS_TURNS, left: Infinity });
     } else overflow.refuseIfStuck(tells, [first, ...others.reverse()].map((id) => ({ id })));
   }
 

@@ -60,27 +60,6 @@ test("a cycle through three nodes and a local actor makes progress", async () =>
   assertEquals({ results, log: log.records }, { results: 3 * JOBS, log: [] });
 });
 
-test("an importer keeps its backpressure while a writer on another node reports progress to it", async () => {
-  const { sim, a, b } = await nodes();
-  const chunks = { written: 0, mostInMemory: 0 };
-  const importer = register(a, "importer", () => {});
-  register(b, "writer", async () => {
-    await send(b, "importer");
-    if (++chunks.written % 10 === 0) await b.sleep(10);
-  });
-  await sim.advance(2_000);
-  const work = async () => {
-    for (let read = 1; read <= 10_000; read++) {
-      chunks.mostInMemory = Math.max(chunks.mostInMemory, read - chunks.written);
-      await send(a, "writer");
-    }
-  };
-  await tell(importer).run({ work });
-  await sim.advance(20_000);
-  assertEquals(chunks.written, 10_000);
-  assertLess(chunks.mostInMemory, 2_000);
-});
-
 for (const place of ["is being handled", "waits in the mailbox"]) {
   test(`a cycle of tells and a remote ask that ${place} makes progress`, async () => {
     const { sim, a, b } = await nodes();

@@ -1,6 +1,8 @@
 import { assertEquals, assertLess } from "@std/assert";
 import type { Addr, SendResult } from "../../../../mod.ts";
 import { WAITING_MAX } from "../../../../src/base/limits.ts";
+import { BurstAllowance } from "../../../../src/base/waiting/burst.ts";
+import { ManualClock } from "../../../../src/testing/manual_clock.ts";
 import { test } from "../../../support/pure.ts";
 import { act, type Do, hang, Scripted, Stage } from "../../../support/scripted.ts";
 
@@ -51,6 +53,18 @@ test("a lasting overload returns to the bound, and a new burst needs a queue tha
   assertEquals(mostWaiting, WAITING_MAX);
   await stage.clock.advance(5_000);
   assertEquals(new Set(await burst(sink, 30_000)), new Set(["sent"]));
+});
+
+test("a queue that dips below its bound does not prolong its burst", async () => {
+  const clock = new ManualClock();
+  const bursts = new BurstAllowance(clock);
+  bursts.admits(1.1);
+  await clock.advance(900);
+  bursts.fellTo(0.9);
+  bursts.admits(1.1);
+  await clock.advance(200);
+  assertEquals(bursts.admits(3), false);
+  bursts.fellTo(0);
 });
 
 test("a tell may wait behind a burst that is draining, and so may a second burst once there is room", async () => {

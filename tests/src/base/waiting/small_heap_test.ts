@@ -29,10 +29,12 @@ heavyTest("bursts count their buffers, and get their budget anew in a heap that 
     const atFirst = first.admits(2);
     globalThis.buffer = new Uint8Array(100e6);
     const besideBuffer = second.admits(2);
+    first.fellTo(1.5);
+    const afterFall = first.admits(2);
     first.fellTo(0);
     second.fellTo(0);
     globalThis.cache = Array.from({ length: 90 }, () => Array(125_000).fill(0.5));
-    console.log(JSON.stringify({ atFirst, besideBuffer, later: second.admits(2) }));`,
+    console.log(JSON.stringify({ atFirst, besideBuffer, afterFall, later: second.admits(2) }));`,
   );
-  assertEquals(outcome, { atFirst: true, besideBuffer: false, later: true });
+  assertEquals(outcome, { atFirst: true, besideBuffer: false, afterFall: false, later: true });
 });
