@@ -16,7 +16,8 @@ const SHARE_MIN = MAILBOX_CAPACITY;
 
 /** Which further tells of a sender are released without another search. */
 interface PassTerms {
-  readonly cycle: readonly Wait[];
+  /** The other waits of a cycle with a producer. While they last, the sender's later handlers would close it too. */
+  readonly rest: readonly Wait[];
   readonly allows: (tell: Waiter) => boolean;
   /** How many tells of one handler. */
   readonly share: number;
@@ -34,13 +35,15 @@ export function breakCycle(cycle: readonly Wait[], allows: (tell: Waiter) => boo
   const most = counts.reduce((a, b) => Math.max(a, b), 0);
   if (tells.length > 1 && most <= SHARE_MIN) {
     // A pass outlasts its receiver's turn, or the other actors would get ahead with each tell of one handler.
-    for (const tell of tells) release(tell, { cycle, allows, share: SHARE_MIN, turns: SHARE_MIN });
+    for (const tell of tells) release(tell, { rest: [], allows, share: SHARE_MIN, turns: SHARE_MIN });
     return tells[0];
   }
   // The tell before the producer's own is the one that waits for the producer. A single tell is its own predecessor.
   const tell = tells.at(counts.indexOf(most) - 1);
+  if (tell === undefined) return undefined;
   // Two producers take turns, and doubling their shares keeps the searches few.
-  if (tell !== undefined) release(tell, { cycle, allows, share: tells.length > 1 ? 2 * most : Infinity, turns: 0 });
+  const share = tells.length > 1 ? 2 * most : Infinity;
+  release(tell, { rest: cycle.filter((wait) => wait !== tell), allows, share, turns: 0 });
   return tell;
 }
 
@@ -50,11 +53,9 @@ export function tellsLike({ from, to }: Waiter): Waiter[] {
 }
 
 /** Releases a handler's tells to one mailbox, and gives their sender a pass. */
-function release(tell: Waiter, { cycle, allows, share, turns }: PassTerms): void {
+function release(tell: Waiter, { rest, allows, share, turns }: PassTerms): void {
   const from = tell.from!;
   const turn = from.mailbox.taken;
-  // While a producer and the rest of the cycle wait, each later handler of the sender would close the same cycle.
-  const rest = cycle.filter((wait) => wait !== tell);
   const isStillCycle = (): boolean => rest.some(isForRoom) && !rest.some(({ isDone }) => isDone);
   Overflow.of(tell.to).release(tellsLike(tell).filter(allows), {
     sender: from,
