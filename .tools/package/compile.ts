@@ -11,8 +11,11 @@ import { runPinnedDeno } from "./pinned_deno.ts";
 /** The root of the repository. */
 export const ROOT: URL = new URL("../../", import.meta.url);
 
-/** Bundlers find this lazily loaded module by its path, to leave it out for a browser. So it remains a file. */
-const SERVER_ONLY = "src/entities/opening/server_only/cluster.js";
+/** Bundlers find these lazily loaded modules by their paths, to leave them out for a browser. So they remain files. */
+const SERVER_ONLY: readonly string[] = [
+  "src/entities/opening/server_only/postgres.js",
+  "src/entities/opening/server_only/replica.js",
+];
 
 /** It stays as it is, because Rollup would replace each `export *` by a list of names. */
 const DURABLE_ENTRY = "src/durable/mod.js";
@@ -48,7 +51,7 @@ export async function compile(folder: string, alsoKept: readonly string[] = []):
   const exported = Object.values<{ default: string }>(manifest.exports).map((entry) =>
     entry.default.slice("./".length)
   );
-  const entries = [...exported, ...Object.values(bin), SERVER_ONLY, ...DURABLE_PARTS, ...alsoKept];
+  const entries = [...exported, ...Object.values(bin), ...SERVER_ONLY, ...DURABLE_PARTS, ...alsoKept];
   const durableEntry = await Deno.readTextFile(`${target}/${DURABLE_ENTRY}`);
   const bundler = fileURLToPath(new URL("bundle.ts", import.meta.url));
   const permissions = ["--allow-read", `--allow-write=${target}`, "--allow-env"];

@@ -69,6 +69,10 @@ const ALONE =
 const BUNDLES_WITH_URL = {
   "esbuild": `npx esbuild url.js --bundle --platform=node --format=esm --minify --outdir=out/url && ${ALONE} url.js`,
   "Vite": `npx vite build --ssr url.js -c bundle.config.js --outDir out/url && ${ALONE} url.js`,
+  // Version 7 is the last that uses Rollup.
+  "Vite 7, with a top-level await,":
+    "npm install --prefix vite7 vite@7.3.8 && node vite7/node_modules/vite/bin/vite.js " +
+    `build --ssr awaited.js -c bundle.config.js --outDir out/url && ${ALONE} awaited.js`,
   "webpack": "npx webpack ./url.js --mode production --target node --output-path out/url " +
     `--output-filename [name].cjs && ${ALONE} main.cjs`,
 };
@@ -108,6 +112,13 @@ const FILES = {
   "bundle.config.js": "export default { ssr: { noExternal: true } };",
   "memory.js": opens(""),
   "url.js": opens("process.env.DATABASE_URL"),
+  "awaited.js": `import { Entities } from "@cinema/cinema/durable";
+    import { ClusterNode } from "@cinema/cinema/cluster";
+    import { serveObserver } from "@cinema/cinema/observer";
+    const entities = await Entities.open(process.env.DATABASE_URL);
+    if (!(entities.node instanceof ClusterNode)) await serveObserver(entities);
+    console.log((await entities.projections()).length);
+    await entities.close();`,
   "browser.config.js": 'export default { build: { rollupOptions: { input: "memory.js" } } };',
   "no_postgres.js": `import { registerHooks } from "node:module";
     registerHooks({ resolve: (name, context, next) => next(name === "postgres" ? "not-loaded" : name, context) });`,

@@ -28,7 +28,7 @@ export async function openEmpty(where: NamedDatabase, context: CommandContext): 
       if (codeOf(error) !== NO_STORE) throw error;
     });
     if (existing) await refuseData(cleanUp.use(existing), "this database");
-    const { connectTo } = await platform.loadPostgres();
+    const connectTo = await platform.loadPostgres();
     const { sql, schema, awaitServer } = await connectTo(where.url, cleanUp);
     await awaitServer();
     return cleanUp.use(await PostgresStore.open(sql, { schema }));

@@ -30,7 +30,7 @@ export interface Platform {
   /** Loads the cluster and the PostgreSQL client, which a program on SQLite never needs. */
   loadReplica(): Promise<OpenReplica>;
   /** Loads only the PostgreSQL client. */
-  loadPostgres(): Promise<{ readonly connectTo: ConnectTo }>;
+  loadPostgres(): Promise<ConnectTo>;
   /** Resolves a path against the working directory, without accessing the file. */
   absolutePath(path: string): string;
   /** Whether this process runs the program's modules only for `next build`. */

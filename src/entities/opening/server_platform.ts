@@ -10,8 +10,10 @@ import type { Platform } from "./platform.ts";
 
 export const platform: Platform = {
   openSqlite: (path) => SqliteStore.open(path),
-  loadReplica: async () => (await importServerLoaders()).loadReplica(),
-  loadPostgres: async () => (await importServerLoaders()).loadPostgres(),
+  // Each must be a single `import()`. Rollup lets a lazy chunk of a lazy chunk import the program's entry, which then
+  // hangs if it awaits `open` at its top level.
+  loadReplica: async () => unlessLeftOut((await import("./server_only/replica.ts")).openReplica),
+  loadPostgres: async () => unlessLeftOut((await import("./server_only/postgres.ts")).connectTo),
   absolutePath: (path) => process.getBuiltinModule("node:path").resolve(path),
   isNextBuild() {
     const variable = "NEXT_PHASE";
@@ -29,9 +31,9 @@ export const platform: Platform = {
   },
 };
 
-async function importServerLoaders(): Promise<Pick<Platform, "loadReplica" | "loadPostgres">> {
-  const { loaders } = await import("./server_only/cluster.ts");
-  if (loaders !== undefined) return loaders;
+/** Checks an export of `server_only/`, whose modules are empty in a bundle for browsers. */
+function unlessLeftOut<T>(exported: T | undefined): T {
+  if (exported !== undefined) return exported;
   throw new Error("Cannot open a PostgreSQL URL in a bundle for browsers: build it for Node.js");
 }
 
