@@ -23,12 +23,6 @@ const MAY_READ_SERVER_ID_SQL = "select has_function_privilege(to_regproc('pg_con
 
 const HEADS_SQL = "select * from cinema.inbox_heads_5($1::text::text[], $2::text::int)";
 const PAGE_SQL = "select * from cinema.inbox_page_5($1, $2, $3::text::int, $4::text::int)";
-/**
- * Moves the inbox's id sequence past the existing rows, as is needed after logical replication. A missing privilege is
- * ignored, because a role that has only table grants must keep working.
- */
-const ADVANCE_SEQUENCE = `do $$ begin perform cinema.inbox_sequence_5();
-  exception when insufficient_privilege or read_only_sql_transaction then end $$`;
 const POST_SQL = `select cinema.post($1, $2, $3, $4, $5) where ${DURABLE_COMMIT_SQL} is not null`;
 
 /** Deletes an idempotency key. `skip locked` avoids waiting for an application transaction that reused the key. */
@@ -48,7 +42,6 @@ const COUNTS_SQL = "select kind, count(*) from cinema.inbox group by kind";
 /** Adds and reads the rows of the inbox. */
 export class PostgresInbox implements Inbox {
   readonly #engine: PostgresEngine;
-  #isSequenceChecked = false;
   /** A SQL expression that identifies a database, and its value in the store's database. */
   #identity = { expression: DATABASE_NAME_SQL, value: "" };
 
@@ -57,8 +50,6 @@ export class PostgresInbox implements Inbox {
   }
 
   async heads(kinds: readonly string[]): Promise<readonly InboxHead[]> {
-    if (!this.#isSequenceChecked) await this.#read(ADVANCE_SEQUENCE);
-    this.#isSequenceChecked = true;
     const rows = await this.#read(HEADS_SQL, arrayOf(kinds), INBOX_OTHER_KINDS_MAX);
     return rows.map(([kind, mark, verb, key]) => ({ kind, mark, verb, key }) as InboxHead);
   }

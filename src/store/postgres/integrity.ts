@@ -10,7 +10,7 @@ import { arrayOf } from "./arrays.ts";
 import type { PostgresRow } from "./client.ts";
 import type { StatementRunner } from "./statement_runner.ts";
 import { FUNCTIONS_5 } from "./schema/format_5.ts";
-import { repairFunctions, repairSequence } from "./repairs.ts";
+import { repairFunctions, repairGrants, repairSequences, type SequenceColumn } from "./repairs.ts";
 import { REQUIRED_OBJECTS, shardIdOf } from "./schema/tables.ts";
 import { inSchema } from "./schema/schema_name.ts";
 
@@ -38,12 +38,12 @@ interface TableMismatch {
 const SAMPLED_SHARDS = 256;
 
 /**
- * Lists the objects of schema $1 by type and name, and for each function the schema that its body references. Also
- * lists privileged functions that have lost their ACL, and tables that are locked against writes. The query itself does
- * not wait for those locks.
+ * Lists the objects of schema $1 by type and name, for each function the schema that its body references, and for each
+ * sequence its table and column. Also lists privileged functions and the sequence of jobs if they have no ACL, and
+ * tables that are locked against writes. The query itself does not wait for those locks.
  */
-const CATALOG_SQL =
-  `with relations as (select oid, relname::text as name from pg_class where relnamespace = to_regnamespace($1))
+const CATALOG_SQL = `with relations as (select oid, relname::text as name, relacl from pg_class
+    where relnamespace = to_regnamespace($1))
   select 'table', name, null from relations
   union all select 'primary key of', name, null from relations join pg_index on indrelid = oid where indisprimary
   union all select 'index', name, null from relations join pg_index on indexrelid = oid where indisvalid
@@ -53,6 +53,9 @@ const CATALOG_SQL =
     where pronamespace = to_regnamespace($1)
   union all select 'unguarded', proname::text, null from pg_proc
     where pronamespace = to_regnamespace($1) and prosecdef and proacl is null
+  union all select 'sequence of', name, attname::text from relations join pg_attribute on attrelid = oid
+    where attidentity <> '' and not attisdropped
+  union all select 'ungranted', name, null from relations where relacl is null and name = 'job_serial_seq'
   union all select 'lock on', name, null from relations join pg_locks on relation = relations.oid
     where database = (select oid from pg_database where datname = current_database())
       and mode in ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')`;
@@ -81,7 +84,7 @@ const TAGS_WITHOUT_RUNS = `select 1 where (select stream from cinema.run order b
 const RESTORE_ADVICE = "Drop the schema, and restore a complete dump of it, made with pg_dump --schema";
 
 /**
- * Repairs a store's functions and sequence if necessary, and returns what else is wrong with it.
+ * Repairs a store's functions, sequences and grants if necessary, and returns what else is wrong with it.
  *
  * @throws {StoreError} If it is incomplete, or needs a repair that this role may not make.
  */
@@ -95,10 +98,22 @@ export async function checkIntegrity(tables: OpenedTables): Promise<IntegrityFin
   if (formerName !== undefined) await repairFunctions(database, schema, `${formerName}`);
   // Skip checks that could wait for a lock, so that VACUUM FULL or CREATE INDEX cannot block a node's startup.
   const locked = catalog.filter(([objectType]) => objectType === "lock on").map(([, name]) => name);
-  if (!locked.includes("collection")) await repairSequence(database, schema);
+  // The first release of format 6 left grants out, and never granted the sequence of jobs. Each repair grants it, so
+  // rights that are revoked afterwards stay revoked.
+  const isUngranted = catalog.some(([objectType]) => objectType === "ungranted");
+  if (isUngranted && locked.length === 0) warnings.push(...await repairGrants(database, schema));
+  await repairSequences(database, schema, sequencesIn(catalog).filter(({ table }) => !locked.includes(table)));
   const mismatch = locked.length === 0 ? await findMismatch(tables) : undefined;
   if (mismatch === undefined) return { warnings, defect: undefined };
   return { warnings: [...warnings, mismatch.why], defect: database.openError(mismatch.reason, mismatch.why) };
+}
+
+/** The schema may also hold tables of the application, whose sequences are left out. */
+function sequencesIn(catalog: readonly PostgresRow[]): readonly SequenceColumn[] {
+  return catalog.filter(([objectType, name]) =>
+    objectType === "sequence of" && REQUIRED_OBJECTS.table.includes(`${name}`)
+  )
+    .map(([, table, column]) => ({ table: `${table}`, column: `${column}` }));
 }
 
 function checkObjects(tables: OpenedTables, catalog: readonly PostgresRow[]): readonly string[] {

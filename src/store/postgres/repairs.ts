@@ -1,10 +1,12 @@
 /**
- * Repairs a store's functions after a schema rename, and its sequence after logical replication. Neither repair changes
- * a row, and any number of nodes can run the repairs concurrently.
+ * Repairs a store's functions after a schema rename, its sequences after logical replication, and its grants after an
+ * upgrade that left some out. No repair changes a row, and any number of nodes can run the repairs concurrently.
  * @module
  */
 
 import type { StatementRunner } from "./statement_runner.ts";
+import { QUEUE_OBJECTS } from "./schema/format_6.ts";
+import { grantsSql, SHARD_RIGHTS_SQL } from "./schema/grants.ts";
 import { PACKET_FUNCTION } from "./schema/packet_script.ts";
 import { SEQUENCE_BEHIND, storeError } from "./store_error.ts";
 import { REQUIRED_OBJECTS } from "./schema/tables.ts";
@@ -30,44 +32,71 @@ begin
   end loop;
 end $repair$`;
 
-/** The SQLSTATE raised to roll back the trial insert in `ADVANCE_SEQUENCE`. */
+/** A column that takes its values from a sequence. */
+export interface SequenceColumn {
+  readonly table: string;
+  readonly column: string;
+}
+
+/** The SQLSTATE raised to roll back the trial update in `advanceSql`. */
 const TRIAL_ROLLBACK_CODE = "ZS002";
 
-const SET_SEQUENCE = "setval(pg_get_serial_sequence('cinema.collection', 'id'), max(id)) from cinema.collection";
+function setvalSql({ table, column }: SequenceColumn): string {
+  return `setval(pg_get_serial_sequence('cinema.${table}', '${column}'), max(${column})) from cinema.${table}`;
+}
 
 /**
- * Moves the sequence of collection ids past the highest one. The documented grants do not allow reading a sequence, so
- * an insert that is rolled back finds out its next value. A table lock keeps other nodes from taking ids while the
- * sequence is set.
+ * Moves a sequence past the highest value of its column. The documented grants do not allow reading a sequence, so an
+ * update that is rolled back finds out its next value. A table lock keeps other nodes from taking values while the
+ * sequence is set. The inbox must not be locked, because applications write to it, so it has a function for this.
  */
-const ADVANCE_SEQUENCE = `do $repair$
+function advanceSql({ table, column }: SequenceColumn): string {
+  const advance = table === "inbox"
+    ? "perform cinema.inbox_sequence_5();"
+    : `lock table cinema.${table} in share row exclusive mode; perform ${setvalSql({ table, column })};`;
+  return `do $repair$
 declare
   highest bigint;
   drawn bigint;
 begin
-  if current_setting('transaction_read_only') = 'on' or not has_table_privilege('cinema.collection', 'insert') then
+  if current_setting('transaction_read_only') = 'on' or not has_table_privilege('cinema.${table}', 'update') then
     return;
   end if;
-  highest := (select max(id) from cinema.collection);
-  if highest is null then
-    return;
-  end if;
+  highest := (select max(${column}) from cinema.${table});
   begin
-    insert into cinema.collection(name) values ('') on conflict do nothing returning id into drawn;
+    update cinema.${table} set ${column} = default
+      where ctid = (select ctid from cinema.${table} limit 1 for update skip locked) returning ${column} into drawn;
     raise sqlstate '${TRIAL_ROLLBACK_CODE}';
-  exception when sqlstate '${TRIAL_ROLLBACK_CODE}' then
+  exception
+    when sqlstate '${TRIAL_ROLLBACK_CODE}' then
+    when unique_violation then drawn := highest;
   end;
-  if drawn > highest then
+  if drawn <= highest then
+    begin
+      ${advance}
+    exception when insufficient_privilege then
+      raise sqlstate '${SEQUENCE_BEHIND}';
+    end;
+  else
     -- There is nothing to keep, so the commit need not wait for a standby.
     set local synchronous_commit to off;
-    return;
   end if;
-  if not has_sequence_privilege(pg_get_serial_sequence('cinema.collection', 'id'), 'update') then
-    raise sqlstate '${SEQUENCE_BEHIND}';
-  end if;
-  lock table cinema.collection in share row exclusive mode;
-  perform ${SET_SEQUENCE};
 end $repair$`;
+}
+
+/** Grants the objects of queues, if this role may. Concurrent grants on one table would fail, hence the lock. */
+const GRANT_QUEUE_OBJECTS = `do $repair$ begin
+  if (select pg_has_role(relowner, 'usage') from pg_class where oid = 'cinema.job'::regclass) then
+    perform pg_advisory_xact_lock('cinema.store'::regclass::oid::bigint);
+    ${grantsSql(QUEUE_OBJECTS)}
+  end if;
+end $repair$`;
+
+/** Lists each role that lacks rights on the tables of queues, those rights, and whether this role lacks them too. */
+const MISSING_GRANTS_SQL = `select who, string_agg(distinct lower(what), ', '),
+    bool_or(has_table_privilege('cinema.shard', what) and not has_table_privilege(name, what))::int
+  from (${SHARD_RIGHTS_SQL}) as rights, unnest(array['cinema.job', 'cinema.dispatcher']) as name
+  where what in ('SELECT', 'INSERT', 'UPDATE', 'DELETE') and not has_table_privilege(grantee, name, what) group by who`;
 
 /** Updates the functions after `ALTER SCHEMA ... RENAME`, which leaves their bodies referring to `formerName`. */
 export async function repairFunctions(database: StatementRunner, schema: string, formerName: string): Promise<void> {
@@ -78,12 +107,43 @@ export async function repairFunctions(database: StatementRunner, schema: string,
   throw storeError(action, fault, "");
 }
 
-/** Advances the collection id sequence, which logical replication omits. Fails only if it lags and cannot be set. */
-export async function repairSequence(database: StatementRunner, schema: string): Promise<void> {
-  const { fault } = await database.write(inSchema(ADVANCE_SEQUENCE, schema), []);
-  if (fault?.code !== SEQUENCE_BEHIND) return;
-  const why =
-    'the sequence of its table "collection" is behind the rows, as after logical replication, and this role ' +
-    `may not set it. Have the table's owner run: select ${inSchema(SET_SEQUENCE, schema)}`;
-  throw database.openError("damaged", why, { cause: fault.cause });
+/** Advances the sequences, which logical replication omits. Fails only if one lags and cannot be set. */
+export async function repairSequences(
+  database: StatementRunner,
+  schema: string,
+  columns: readonly SequenceColumn[],
+): Promise<void> {
+  const statements: string[] = [];
+  for (const column of columns) {
+    const { fault } = await database.write(inSchema(advanceSql(column), schema), []);
+    if (fault?.code === SEQUENCE_BEHIND) statements.push(`select ${inSchema(setvalSql(column), schema)}`);
+  }
+  if (statements.length === 0) return;
+  const why = "a sequence is behind the rows of its table, as after logical replication, and this role may not set it";
+  throw database.openError("damaged", `${why}. Have the table's owner run: ${statements.join("; ")}`);
+}
+
+/**
+ * Gives each role the rights on the tables of queues that it has on `shard`. Returns a warning if other roles still
+ * lack some, because this role may not grant them.
+ *
+ * @throws {StoreError} If this role still lacks some.
+ */
+export async function repairGrants(database: StatementRunner, schema: string): Promise<readonly string[]> {
+  await database.write(inSchema(GRANT_QUEUE_OBJECTS, schema), []);
+  const missing = await database.ask("look for the grants", inSchema(MISSING_GRANTS_SQL, schema), []);
+  if (missing.length === 0) return [];
+  const functions = QUEUE_OBJECTS.functions.map((name) => `cinema.${name}`).join(", ");
+  const statements = missing.flatMap(([role, rights]) =>
+    [
+      `${rights} on cinema.job, cinema.dispatcher`,
+      "select on cinema.job_serial_seq",
+      `execute on function ${functions}`,
+    ]
+      .map((what) => `grant ${inSchema(what, schema)} to ${role}`)
+  );
+  const why = `the tables of queues lack the grants of the other tables, so jobs or backups fail. ` +
+    `Have their owner run: ${statements.join("; ")}`;
+  if (missing.some(([, , isOwn]) => Number(isOwn) === 1)) throw database.openError("read-only", why);
+  return [why];
 }

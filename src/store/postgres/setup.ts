@@ -17,8 +17,8 @@ import { FORMAT_VERSION } from "./schema/tables.ts";
 import { DEFAULT_SCHEMA, inSchema } from "./schema/schema_name.ts";
 import { UPGRADE_STORE_IN_USE } from "./schema/upgrade.ts";
 
-/** How many times a migration is attempted while others hold locks on the tables. Each attempt waits for a second. */
-const MIGRATION_ATTEMPTS = 10;
+/** How many times a migration is attempted while others hold locks on the tables. By default, each waits for 2 s. */
+const MIGRATION_ATTEMPTS = 5;
 
 /** The codes for a table, trigger, function or column that a migration cannot create, because it exists. */
 const ALREADY_EXISTS: readonly unknown[] = ["42P07", "42710", "42723", "42701"];
@@ -177,7 +177,7 @@ function migrationError(
   const script = `PostgresStore.script(${given.length === 0 ? "" : `{ ${given.join(", ")} }`})`;
   const hints: Readonly<Record<string, string>> = {
     [INSUFFICIENT_PRIVILEGE]: `. Have an administrator run what ${script} returns`,
-    [LOCK_TIMEOUT]: ". Try again when the transaction that uses them, such as a dump, has ended",
+    [LOCK_TIMEOUT]: ". Try again when the transaction that uses them, such as a dump or a manual vacuum, has ended",
   };
   return storeError(action, fault, hints[fault.code ?? ""] ?? "");
 }

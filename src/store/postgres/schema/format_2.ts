@@ -7,25 +7,15 @@ import { commitFunction } from "./commit_function.ts";
 import { IMPORT_FUNCTION } from "./import_function.ts";
 import { readFunction } from "./read_function.ts";
 import { SHARD_FUNCTION } from "./shard_function.ts";
-import { grantsSql } from "./sql.ts";
+import { grantsSql } from "./grants.ts";
 
-/** Locks the `shard` table with a short timeout, because a migration waiting for a lock blocks all later queries. */
-export const LOCK_SHARD_TABLE =
-  `-- Every commit begins with this table. Locking it first avoids a deadlock with nodes that are running.
-do $lock$ begin
-  set local lock_timeout to '1s';
-  lock table cinema.shard;
-end $lock$;`;
-
-const GRANTS = grantsSql("cinema.release, cinema.run", "cinema.commit_2, cinema.read_2, cinema.change_shards_2");
+const GRANTS = grantsSql({ tables: ["release", "run"], functions: ["commit_2", "read_2", "change_shards_2"] });
 
 /**
  * The migration is purely additive, because format 1 nodes keep running during and after it. Their inserts omit the new
  * columns, which therefore have a constant default or allow null. That also avoids a table rewrite.
  */
-export const FORMAT_2 = `${LOCK_SHARD_TABLE}
-
--- Timers.
+export const FORMAT_2 = `-- Timers.
 alter table cinema.timer add column version int not null default 0, add column tries int not null default 0;
 
 -- Tells.

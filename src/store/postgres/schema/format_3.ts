@@ -4,10 +4,10 @@
  */
 
 import { commitFunction } from "./commit_function.ts";
-import { LOCK_SHARD_TABLE } from "./format_2.ts";
 import { IMPORT_ROWS_FUNCTION } from "./import_function.ts";
 import { readFunction } from "./read_function.ts";
-import { grantsSql, tagHash } from "./sql.ts";
+import { grantsSql } from "./grants.ts";
+import { tagHash } from "./sql.ts";
 
 const COLLECTIONS =
   `-- The collections of actors. One without a stream was cleared or deleted, and waits for its items to be removed.
@@ -62,14 +62,10 @@ create trigger run_changed after update on cinema.run
 create trigger run_deleted after delete on cinema.run
   for each row when (old.tags <> '[]') execute function cinema.index_tags();`;
 
-const GRANTS = grantsSql(
-  "cinema.collection, cinema.item, cinema.tag",
-  "cinema.commit_3, cinema.read_3, cinema.take_in_3",
-);
+const GRANTS = grantsSql({ tables: ["collection", "item", "tag"], functions: ["commit_3", "read_3", "take_in_3"] });
 
 /** The migration is additive and rewrites no table, because nodes of formats 1 and 2 keep running throughout. */
 export const FORMAT_3: string = [
-  LOCK_SHARD_TABLE,
   COLLECTIONS,
   OLD_NODE_TRIGGERS,
   TAGS,

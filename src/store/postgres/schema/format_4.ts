@@ -3,7 +3,7 @@
  * @module
  */
 
-import { grantsSql } from "./sql.ts";
+import { grantsSql } from "./grants.ts";
 
 /**
  * The migration locks no table and changes no function that running nodes use. Its tables may already exist, if the
@@ -17,5 +17,5 @@ create table if not exists cinema.cluster_key(one boolean primary key default tr
 create table if not exists cinema.replica(name text collate "C" not null primary key, addr text not null,
   added_at timestamptz not null default now());
 
-${grantsSql("cinema.cluster_key, cinema.replica")}
+${grantsSql({ tables: ["cluster_key", "replica"] })}
 `;

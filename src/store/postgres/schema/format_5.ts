@@ -4,7 +4,8 @@
  * @module
  */
 
-import { FIXED_PLANS, grantsSql } from "./sql.ts";
+import { grantsSql } from "./grants.ts";
+import { FIXED_PLANS } from "./sql.ts";
 
 /** SQL for the unique id of the inbox row aliased `i`: its sequence number and timestamp. See `InboxRow.mark`. */
 export const INBOX_ROW_ID = "i.id || '@' || (extract(epoch from i.at) * 1000000)::bigint";
@@ -230,13 +231,9 @@ export const FUNCTIONS_5: readonly string[] = [
   ...["checked_json_5", "inbox_heads_5", "inbox_page_5", "take_in_5"],
 ];
 
-function listOf(functions: readonly string[]): string {
-  return functions.map((name) => `cinema.${name}`).join(", ");
-}
+const GRANTS = `revoke all on function ${PRIVILEGED_FUNCTIONS.map((name) => `cinema.${name}`).join(", ")} from public;
 
-const GRANTS = `revoke all on function ${listOf(PRIVILEGED_FUNCTIONS)} from public;
-
-${grantsSql("cinema.inbox", listOf(FUNCTIONS_5))}`;
+${grantsSql({ tables: ["inbox"], functions: FUNCTIONS_5 })}`;
 
 /**
  * The migration locks no table and changes no function that running nodes use. Its objects may already exist, if the

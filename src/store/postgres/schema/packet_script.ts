@@ -4,6 +4,7 @@
  * @module
  */
 
+import { grantsSql } from "./grants.ts";
 import { FIXED_PLANS } from "./sql.ts";
 
 /** The name of the SQL function that sends and receives packets. */
@@ -37,17 +38,5 @@ begin
   end loop;
 end $exchange$;
 
--- Whoever can write to the store can use them.
-do $grants$
-declare
-  writer text;
-begin
-  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
-    from pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner)))
-    where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
-  loop
-    execute 'grant select, insert, delete on cinema.packet to ' || writer;
-    execute 'grant execute on function cinema.exchange_packets to ' || writer;
-  end loop;
-end $grants$;
+${grantsSql({ tables: ["packet"], functions: [PACKET_FUNCTION] })}
 ` as string;

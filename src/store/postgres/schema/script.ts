@@ -80,8 +80,7 @@ export function scriptFor(options: PostgresScriptOptions): string {
 export function migrationFrom(from: number, options: PostgresTablesOptions): string {
   const steps = FORMATS.map((text, at) => `${text}\n${formatRowSql(at + 1, options)}\n`).slice(from);
   // Leave out the two largest functions that format 6 drops, which keeps the script short enough for `psql -c`.
-  const text = [...steps, PACKET_SCRIPT].join("\n").replace(commitFunction(2), "").replace(readFunction(2), "")
-    .replace("on function cinema.commit_2, cinema.read_2,", "on function");
+  const text = [...steps, PACKET_SCRIPT].join("\n").replace(commitFunction(2), "").replace(readFunction(2), "");
   const isUpgrade = from > 0 && from < FORMAT_VERSION;
   return inSchema(isUpgrade ? upgradeSql(from, text) : text, options.schema ?? DEFAULT_SCHEMA);
 }

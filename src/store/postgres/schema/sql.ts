@@ -49,21 +49,3 @@ set enable_hashjoin = off set enable_mergejoin = off set enable_sort = off set j
  */
 export const DURABLE_COMMIT_SQL =
   "set_config('synchronous_commit', null, true) || set_config('client_min_messages', 'warning', true)";
-
-/** Grants new objects to the existing writers. A grant on "all tables" does not cover objects created later. */
-export function grantsSql(tables: string, functions?: string): string {
-  const execute = functions === undefined
-    ? ""
-    : `\n    execute 'grant execute on function ${functions} to ' || writer;`;
-  return `-- Whoever could write to the store can use what is new.
-do $grants$
-declare
-  writer text;
-begin
-  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
-    from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
-  loop
-    execute 'grant select, insert, update, delete on ${tables} to ' || writer;${execute}
-  end loop;
-end $grants$;`;
-}
