@@ -53,6 +53,8 @@ export interface TellDeleterOptions {
   readonly afterOutage: AfterOutage | undefined;
   /** Undefined if the store is not shared, because its only shard is never claimed again. */
   readonly undeleted: UndeletedTells | undefined;
+  /** Reports why a deletion has to be retried. */
+  readonly retrying: (error: unknown) => void;
 }
 
 /** Deletes one shard's tells after in-memory actors have handled them, and retries until the shard ends. */
@@ -67,15 +69,16 @@ export class TellDeleter {
 
   /** Resolves when the tell is no longer stored, or the shard has ended. */
   async delete(origin: TellOrigin): Promise<void> {
-    const { gate, ended, undeleted } = this.#options;
+    const { gate, ended, undeleted, retrying } = this.#options;
     let failures = 0;
     while (!ended.aborted) {
       const turn = new Turn(OUTBOX_ENTITY_ID);
       turn.handled = origin.id;
-      const { kind } = await new Promise<TurnOutcome>((resolve) => gate.push(OUTBOX_ENTITY_ID, turn, resolve));
+      const outcome = await new Promise<TurnOutcome>((resolve) => gate.push(OUTBOX_ENTITY_ID, turn, resolve));
       // The outcome "duplicate" means that the row is already gone, because an operator has dropped the tell meanwhile.
-      if (kind === "stored" || kind === "duplicate") return;
-      if (kind === "undone") continue;
+      if (outcome.kind === "stored" || outcome.kind === "duplicate") return;
+      if (!("cause" in outcome)) continue;
+      retrying(outcome.cause);
       failures++;
       await (this.#sharedBackoff ??= this.#backOff(failures));
     }

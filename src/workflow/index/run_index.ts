@@ -69,8 +69,10 @@ export class RunIndex {
     if (this.#isRefreshing || !this.#shard.isOpen) return;
     this.#isRefreshing = true;
     this.#isStale = false;
-    // Retry without reporting the error, because failing commits already report store errors.
-    this.#readAndFill().then((isDone) => this.#finishRefresh(isDone), () => this.#finishRefresh(false));
+    this.#readAndFill().then((isDone) => this.#finishRefresh(isDone), (error) => {
+      this.#shard.retrying(this.#kind, error);
+      this.#finishRefresh(false);
+    });
   }
 
   /** Stops retrying. */

@@ -6,6 +6,7 @@
 import { sleep } from "../../base/waiting/delay.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
+import { kindOf } from "../../keyed/entity_id.ts";
 import { ActorFailedError, MessageError, MessageRefusedError } from "../../actor/errors/message_errors.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { Delivery } from "../../keyed/delivery.ts";
@@ -99,6 +100,7 @@ export class BorrowedJob {
         if (signal.aborted) break;
         const isFinal = error instanceof ActorFailedError || error instanceof MessageRefusedError;
         if (isFinal || !(error instanceof MessageError)) throw error;
+        this.#shard.retrying(kindOf(this.#entityId), error);
         await sleep(clock, backoffMs(failures, LOAN_RESEND), signal);
       }
     }

@@ -110,8 +110,9 @@ export class LentJobs {
       try {
         if (await this.#visit(key, job.loan, { news }, options) === false) await this.#takeBack(key, job.loan);
         if (job.news !== undefined) continue;
-      } catch {
-        // The cluster reports a node that is unreachable, and the shard a store that fails.
+      } catch (error) {
+        // The cluster reports a node that is unreachable.
+        this.#shard.retrying(this.#kind, error);
         if (news === "interrupted" || job.news === undefined) job.news = news;
       }
       if (this.#jobs.get(key) === job) await job.sleeper.sleep(this.#shard.clock, LOAN_VISITS.everyMs);

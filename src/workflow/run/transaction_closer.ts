@@ -4,7 +4,6 @@
  */
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
-import { ignore } from "../../base/waiting/ignore.ts";
 import type { IdempotencyRecordId } from "../../store/turn.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
 import type { OpenTransaction } from "../history/transactions.ts";
@@ -38,7 +37,7 @@ export class TransactionCloser {
     if (known !== undefined) return known.done;
     const transactions = new Transactions(this.#host, entityIdOf(this.#kind, key));
     const done = this.#closeAll(key, transactions)
-      .catch(ignore("The timer of the journal tries again"))
+      .catch((error) => this.#host.shard.retrying(this.#kind, error))
       .finally(() => this.#inProgress.delete(key));
     this.#inProgress.set(key, { transactions, done });
     return done;

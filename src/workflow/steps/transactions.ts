@@ -11,7 +11,6 @@ import { type Clock, systemClock } from "../../base/clock.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { backoffMs } from "../../base/waiting/backoff.ts";
 import { sleep, Sleeper, waitAtMost } from "../../base/waiting/delay.ts";
-import { ignore } from "../../base/waiting/ignore.ts";
 import type { VirtualTime } from "../../base/waiting/virtual_time.ts";
 import { Rejection } from "../../values/rejection.ts";
 import { StoreError } from "../../keyed/errors.ts";
@@ -23,9 +22,9 @@ import {
   UNDECIDED,
 } from "../../store/commit_records.ts";
 import { type Transaction, withAdvice } from "../../store/postgres/transaction.ts";
-import type { ShardStore } from "../../store/store.ts";
+import type { Shard } from "../../durable/shard/shard.ts";
 import type { IdempotencyRecordId } from "../../store/turn.ts";
-import { keyOf } from "../../keyed/entity_id.ts";
+import { keyOf, kindOf } from "../../keyed/entity_id.ts";
 import { decodeValue, encodeWholeValue } from "../../store/value/workflow_values.ts";
 import type { StepContext } from "../api/code.ts";
 import { inTransaction } from "../api/database.ts";
@@ -46,7 +45,7 @@ export type StepOutcome = Omit<Settlement, "name">;
 
 /** The dependencies of {@linkcode Transactions}. */
 export interface TransactionsHost {
-  readonly shard: { readonly store: ShardStore };
+  readonly shard: Pick<Shard, "store" | "retrying">;
   readonly clock: Clock;
   /** Set only in tests that use a virtual clock. */
   readonly virtualTime: VirtualTime | undefined;
@@ -156,7 +155,7 @@ export class Transactions {
     for (let failures = 1; !this.#isStopped; failures++) {
       const decided = await marks.close(rows, JSON.stringify(proposed))
         .then(async (isClosed) => isClosed && { outcome: await this.#readOutcome(rows) })
-        .catch(ignore("The store reports its own trouble"));
+        .catch((error) => this.#host.shard.retrying(kindOf(this.#entityId), error));
       if (this.#isStopped) break;
       if (decided) return decided.outcome;
       await this.#backOff(failures);

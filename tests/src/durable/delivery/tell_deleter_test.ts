@@ -177,7 +177,7 @@ async function attemptTimes(outcomes: TurnOutcome[], outageEndsAt?: number): Pro
     return () => timer.cancel();
   };
   const { signal: ended } = new AbortController();
-  const deleter = new TellDeleter({ gate: { push }, clock, ended, afterOutage, undeleted: undefined });
+  const deleter = new TellDeleter({ gate: { push }, clock, ended, afterOutage, undeleted: undefined, retrying() {} });
   await Promise.all([deleter.delete(ORIGIN), clock.advance(60_000)]);
   return times;
 }
@@ -196,7 +196,8 @@ test("the end of its shard ends the backoff of a deletion, and the tell is remem
   const push: CommitGate["push"] = (_entityId, _turn, onOutcome) => onOutcome({ kind: "refused", cause: undefined });
   const shard = new AbortController();
   const undeleted = new UndeletedTells();
-  new TellDeleter({ gate: { push }, clock, ended: shard.signal, afterOutage: undefined, undeleted }).delete(ORIGIN);
+  new TellDeleter({ gate: { push }, clock, ended: shard.signal, afterOutage: undefined, undeleted, retrying() {} })
+    .delete(ORIGIN);
   await clock.advance(500);
   shard.abort();
   await clock.advance(0);
