@@ -16,7 +16,7 @@ const SINGLE_NODE_PREFIX = "(alone)";
 /**
  * Names this process so that it ranks above all others that use the store without a cluster. A process treats those of
  * a lower rank as ended, and so takes their shards, but never the other way round. So any two such processes agree on
- * which one stays.
+ * which one has to wait for the other's end.
  *
  * @param takeOver Whether other such processes may be running. If not, this process ranks below any that starts later.
  * @throws {StoreError} While a cluster uses the store, because neither could reach the actors of the other.

@@ -3,8 +3,10 @@
  * @module
  */
 
+import { runtimeOf } from "../../actor/system.ts";
 import { sleep } from "../../base/waiting/delay.ts";
-import { ShardLostError, ShardMovedError, StoreError } from "../../keyed/errors.ts";
+import { ignore } from "../../base/waiting/ignore.ts";
+import { ShardLostError, ShardMovedError } from "../../keyed/errors.ts";
 import { BLOCKED } from "../../keyed/limits.ts";
 import { EarlierTells } from "../delivery/earlier_tells.ts";
 import { type Hosting, isHostedWorkflow } from "../shard/features.ts";
@@ -76,6 +78,8 @@ export class Claims {
    */
   readonly #lostWhileOpen: Set<string> = new Set();
   readonly #undeletedTells: UndeletedTells = new UndeletedTells();
+  /** Without a cluster, the process that has last taken each kind over. It keeps the kind until its lease ends. */
+  readonly #takenOverBy: Map<string, string> = new Map();
 
   constructor(options: ClaimsOptions) {
     this.#options = options;
@@ -100,6 +104,8 @@ export class Claims {
     const { context: { emit, eventLoop }, peers, kinds, hosted, balancer, store, heartbeat, grace } = this.#options;
     const [kind, hosting] = [kinds.get(name)!, hosted.get(name)!];
     if (heartbeat.isLeaseExpired) await heartbeat.checkLease();
+    const successor = this.#takenOverBy.get(name);
+    if (successor !== undefined && heartbeat.liveNodes.has(successor)) return { owner: successor };
     const blockedMs = peers.isAlone ? 0 : eventLoop.blockedMs(name);
     const mayHaveOwnerInGrace = blockedMs > 0 || grace.spared.size > 0;
     const spared = mayHaveOwnerInGrace ? await this.#findOwnerInGracePeriod(name, index, blockedMs) : undefined;
@@ -116,9 +122,7 @@ export class Claims {
     }
     kind.setVersions([{ index, version: claimResult.version }]);
     const { claim, owner } = claimResult;
-    if (peers.isAlone && owner !== undefined && !peers.hasEnded(owner)) {
-      this.#options.fail(new StoreError("locked", `Another process has taken over ${store.name}: ${owner}`));
-    }
+    if (peers.isAlone && owner !== undefined && !peers.hasEnded(owner)) this.#giveWay(name, owner);
     if (claim === undefined) return { owner };
     emit({ kind: "shard-taken", entity: name, shard: index });
     if (hosting instanceof InMemoryKind) {
@@ -146,6 +150,16 @@ export class Claims {
       lost: (error, lazy) =>
         this.#handleLostShard(kind, hosting, { ...claimed, local: lazy, lastClaim: lazy.claim }, error),
     });
+  }
+
+  /** Leaves a kind to a later process. Its messages wait meanwhile, as in an outage. */
+  #giveWay(name: string, successor: string): void {
+    if (this.#takenOverBy.get(name) === successor) return;
+    this.#takenOverBy.set(name, successor);
+    const { context: { system }, store } = this.#options;
+    const message = `Another process has taken over "${name}" in ${store.name}. This one takes it back when that has ` +
+      `ended, and its calls wait until then. The other process is ${successor}`;
+    runtimeOf(system).reports.warn({ code: "taken-over", subject: name, message }, store.name);
   }
 
   /**
@@ -232,12 +246,11 @@ export class Claims {
 
   /** Reclaims a lost shard to deliver its tells. Retries until that succeeds, or this process stops taking shards. */
   async #reclaim({ own }: ShardedKind, index: number): Promise<void> {
-    while (true) {
-      try {
-        return await own.takeAndCheck(index);
-      } catch {
-        await sleep(this.#options.context.clock, CLAIM_RETRY_MS);
-      }
+    const { context: { clock }, isLeaving } = this.#options;
+    for (;;) {
+      await own.takeAndCheck(index).catch(ignore("The claim reports its failure"));
+      if (own.has(index) || isLeaving()) return;
+      await sleep(clock, CLAIM_RETRY_MS);
     }
   }
 

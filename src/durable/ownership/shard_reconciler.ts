@@ -31,6 +31,7 @@ export class ShardReconciler {
   /** Whether owners may have changed since the shards were last compared with the store. */
   #needsReconcile = true;
   #isReconciling = false;
+  #hadCompetitor = false;
   /** The store's timeline in the previous round, to detect a database restart or failover. */
   #timeline = "";
   /** The value of `DuplicateNodeWatch.ended` when the shards were last compared with the store. */
@@ -49,10 +50,12 @@ export class ShardReconciler {
   round(): void {
     const { peers, heartbeat } = this.#options;
     // Without a cluster, polling the store is the only way to learn quickly that another process has taken over.
+    // One more round after that process has ended takes the shards back.
     const hasCompetitor = peers.isAlone && heartbeat.liveNodes.size > 1;
-    const isDue = ++this.#heartbeatCount % HEARTBEATS_PER_RECONCILE === 0 || hasCompetitor ||
+    const isDue = ++this.#heartbeatCount % HEARTBEATS_PER_RECONCILE === 0 || hasCompetitor || this.#hadCompetitor ||
       heartbeat.timeline !== this.#timeline;
     this.#timeline = heartbeat.timeline;
+    this.#hadCompetitor = hasCompetitor;
     if (isDue || heartbeat.duplicates.ended > this.#duplicatesEnded) this.#needsReconcile = true;
     if (!this.#needsReconcile || this.#isReconciling) return;
     this.#needsReconcile = false;

@@ -1,7 +1,7 @@
 // Processes that use a shared store without a node. In virtual time.
 
 import { assertEquals, assertRejects } from "@std/assert";
-import { ActorSystem, AskTimeoutError, MailboxClosedError, type Message } from "../../../../mod.ts";
+import { ActorSystem, AskTimeoutError, type Message } from "../../../../mod.ts";
 import { DurableActor, Entities, entity, StoreError } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
@@ -23,43 +23,47 @@ function setUp() {
   const start = async () => {
     const entities = await open();
     entities.host(Counters, () => new Counter({ total: 0 }));
-    const closed: unknown[] = [];
-    const write = (event: { kind: string }) => void (event.kind === "closed" && closed.push(event));
-    entities.events.pipeTo(new WritableStream({ write }));
-    return { closed, add: (key = "ada") => entities.at(Counters, key).send({ type: "add" }), entities };
+    return { add: (key = "ada") => entities.at(Counters, key).send({ type: "add" }), entities };
   };
-  return { clock, shared, open, start, [Symbol.asyncDispose]: () => system.shutdown() };
+  /** How many shards each process owns. */
+  const shardCounts = async () =>
+    [...Map.groupBy(await shared.owned(["counter"]), ({ owner }) => owner).values()].map(({ length }) => length);
+  return { clock, shared, shardCounts, open, start, [Symbol.asyncDispose]: () => system.shutdown() };
 }
 
-Deno.test("without a cluster, a new process takes over the store and the previous one closes", async () => {
+Deno.test("without a cluster, a new process takes over a kind, and the previous one waits until it has closed", async () => {
   await using world = setUp();
   const first = await world.start();
   assertEquals(await first.add(), 1);
   const second = await world.start();
   assertEquals(await second.add(), 2);
-  await assertRejects(first.add, MailboxClosedError, "the entities are closed");
+  const waiting = first.add();
+  await world.clock.advance(2_000);
   assertEquals(await second.add(), 3);
-  await Promise.all([first.entities.close(), second.entities.close()]);
-  assertEquals([first.closed.length, second.closed.length], [1, 0]);
+  await second.entities.close();
+  await world.clock.advance(2_000);
+  assertEquals(await waiting, 4);
 });
 
 for (const apartMs of [0, 300, 2_000]) {
-  Deno.test(`of two unclustered processes that start ${apartMs} ms apart, the later keeps the store and the idle one closes`, async () => {
+  Deno.test(`of two unclustered processes that start ${apartMs} ms apart, the later keeps all shards`, async () => {
     await using world = setUp();
-    const first = await world.start();
+    await world.start();
     await world.clock.advance(apartMs);
     const second = await world.start();
     assertEquals(await second.add(), 1);
     await world.clock.advance(3_000);
-    assertEquals([first.closed.length, second.closed.length, await second.add()], [1, 0, 2]);
+    assertEquals({ shards: await world.shardCounts(), total: await second.add() }, { shards: [4], total: 2 });
   });
 }
 
-Deno.test("exactly one of several unclustered processes that open a store simultaneously stays open", async () => {
+Deno.test("exactly one of several unclustered processes that open a store simultaneously runs its actors", async () => {
   await using world = setUp();
   const all = await Promise.all([world.start(), world.start(), world.start()]);
   await world.clock.advance(4_000);
-  assertEquals(await Promise.all(all.filter(({ closed }) => closed.length === 0).map(({ add }) => add())), [1]);
+  const replies = Promise.allSettled(all.map(({ add }) => add()));
+  await world.clock.advance(6_000);
+  assertEquals((await replies).flatMap((reply) => reply.status === "fulfilled" ? [reply.value] : []), [1]);
 });
 
 Deno.test("an unclustered process survives a delayed shard claim of its own or of a dead process", async () => {
@@ -71,7 +75,7 @@ Deno.test("an unclustered process survives a delayed shard claim of its own or o
     for (const { index, epoch } of await world.shared.owned(["counter"])) {
       await world.shared.shard("counter", index).take(late, { over: epoch, isNewest: true });
     }
-    assertEquals([await only.add(), only.closed], [n + 1, []]);
+    assertEquals(await only.add(), n + 1);
   }
 });
 
