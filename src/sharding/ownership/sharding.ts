@@ -24,6 +24,4 @@ export interface Sharding {
   readonly kind: (name: string) => ShardedKind;
   /** Whether this node is closing its entities or leaving the cluster. */
   readonly isLeaving: () => boolean;
-  /** Stops sending and closes the entities, as when another process has taken the store over. */
-  readonly fail: (error: unknown) => void;
 }
