@@ -110,10 +110,9 @@ export async function checkIntegrity(tables: OpenedTables): Promise<IntegrityFin
 
 /** The schema may also hold tables of the application, whose sequences are left out. */
 function sequencesIn(catalog: readonly PostgresRow[]): readonly SequenceColumn[] {
-  return catalog.filter(([objectType, name]) =>
-    objectType === "sequence of" && REQUIRED_OBJECTS.table.includes(`${name}`)
-  )
-    .map(([, table, column]) => ({ table: `${table}`, column: `${column}` }));
+  return catalog.filter(([objectType]) => objectType === "sequence of")
+    .map(([, table, column]) => ({ table: `${table}`, column: `${column}` }))
+    .filter(({ table }) => REQUIRED_OBJECTS.table.includes(table));
 }
 
 function checkObjects(tables: OpenedTables, catalog: readonly PostgresRow[]): readonly string[] {

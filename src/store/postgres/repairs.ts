@@ -5,8 +5,7 @@
  */
 
 import type { StatementRunner } from "./statement_runner.ts";
-import { QUEUE_OBJECTS } from "./schema/format_6.ts";
-import { grantsSql, SHARD_RIGHTS_SQL } from "./schema/grants.ts";
+import { grantsSql, NEW_IN_FORMAT, SHARD_RIGHTS_SQL } from "./schema/grants.ts";
 import { PACKET_FUNCTION } from "./schema/packet_script.ts";
 import { SEQUENCE_BEHIND, storeError } from "./store_error.ts";
 import { REQUIRED_OBJECTS } from "./schema/tables.ts";
@@ -84,6 +83,9 @@ begin
 end $repair$`;
 }
 
+/** The objects of format 6. A later format grants its own in its migration. */
+const QUEUE_OBJECTS = NEW_IN_FORMAT[6]!;
+
 /** Grants the objects of queues, if this role may. Concurrent grants on one table would fail, hence the lock. */
 const GRANT_QUEUE_OBJECTS = `do $repair$ begin
   if (select pg_has_role(relowner, 'usage') from pg_class where oid = 'cinema.job'::regclass) then
@@ -134,15 +136,12 @@ export async function repairGrants(database: StatementRunner, schema: string): P
   const missing = await database.ask("look for the grants", inSchema(MISSING_GRANTS_SQL, schema), []);
   if (missing.length === 0) return [];
   const functions = QUEUE_OBJECTS.functions.map((name) => `cinema.${name}`).join(", ");
-  const statements = missing.flatMap(([role, rights]) =>
-    [
-      `${rights} on cinema.job, cinema.dispatcher`,
-      "select on cinema.job_serial_seq",
-      `execute on function ${functions}`,
-    ]
-      .map((what) => `grant ${inSchema(what, schema)} to ${role}`)
-  );
-  const why = `the tables of queues lack the grants of the other tables, so jobs or backups fail. ` +
+  const statements = missing.flatMap(([role, rights]) => [
+    `grant ${rights} on ${inSchema("cinema.job, cinema.dispatcher", schema)} to ${role}`,
+    `grant select on ${inSchema("cinema.job_serial_seq", schema)} to ${role}`,
+    `grant execute on function ${inSchema(functions, schema)} to ${role}`,
+  ]);
+  const why = "the tables of queues lack the grants of the other tables, so jobs or backups fail. " +
     `Have their owner run: ${statements.join("; ")}`;
   if (missing.some(([, , isOwn]) => Number(isOwn) === 1)) throw database.openError("read-only", why);
   return [why];

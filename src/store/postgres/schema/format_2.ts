@@ -7,9 +7,6 @@ import { commitFunction } from "./commit_function.ts";
 import { IMPORT_FUNCTION } from "./import_function.ts";
 import { readFunction } from "./read_function.ts";
 import { SHARD_FUNCTION } from "./shard_function.ts";
-import { grantsSql } from "./grants.ts";
-
-const GRANTS = grantsSql({ tables: ["release", "run"], functions: ["commit_2", "read_2", "change_shards_2"] });
 
 /**
  * The migration is purely additive, because format 1 nodes keep running during and after it. Their inserts omit the new
@@ -49,6 +46,4 @@ ${readFunction(2)}
 ${SHARD_FUNCTION}
 
 ${IMPORT_FUNCTION}
-
-${GRANTS}
 ` as string;

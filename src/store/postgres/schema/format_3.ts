@@ -6,7 +6,6 @@
 import { commitFunction } from "./commit_function.ts";
 import { IMPORT_ROWS_FUNCTION } from "./import_function.ts";
 import { readFunction } from "./read_function.ts";
-import { grantsSql } from "./grants.ts";
 import { tagHash } from "./sql.ts";
 
 const COLLECTIONS =
@@ -62,8 +61,6 @@ create trigger run_changed after update on cinema.run
 create trigger run_deleted after delete on cinema.run
   for each row when (old.tags <> '[]') execute function cinema.index_tags();`;
 
-const GRANTS = grantsSql({ tables: ["collection", "item", "tag"], functions: ["commit_3", "read_3", "take_in_3"] });
-
 /** The migration is additive and rewrites no table, because nodes of formats 1 and 2 keep running throughout. */
 export const FORMAT_3: string = [
   COLLECTIONS,
@@ -72,6 +69,5 @@ export const FORMAT_3: string = [
   commitFunction(3),
   readFunction(3),
   IMPORT_ROWS_FUNCTION,
-  GRANTS,
 ]
   .join("\n\n") + "\n";

@@ -3,8 +3,6 @@
  * @module
  */
 
-import { grantsSql } from "./grants.ts";
-
 /**
  * The migration locks no table and changes no function that running nodes use. Its tables may already exist, if the
  * rows of a format 3 store were copied into tables created by a later script.
@@ -16,6 +14,4 @@ create table if not exists cinema.cluster_key(one boolean primary key default tr
 -- Where each replica listens, by its name in the table "node".
 create table if not exists cinema.replica(name text collate "C" not null primary key, addr text not null,
   added_at timestamptz not null default now());
-
-${grantsSql({ tables: ["cluster_key", "replica"] })}
 `;

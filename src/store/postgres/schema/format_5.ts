@@ -4,7 +4,6 @@
  * @module
  */
 
-import { grantsSql } from "./grants.ts";
 import { FIXED_PLANS } from "./sql.ts";
 
 /** SQL for the unique id of the inbox row aliased `i`: its sequence number and timestamp. See `InboxRow.mark`. */
@@ -231,9 +230,7 @@ export const FUNCTIONS_5: readonly string[] = [
   ...["checked_json_5", "inbox_heads_5", "inbox_page_5", "take_in_5"],
 ];
 
-const GRANTS = `revoke all on function ${PRIVILEGED_FUNCTIONS.map((name) => `cinema.${name}`).join(", ")} from public;
-
-${grantsSql({ tables: ["inbox"], functions: FUNCTIONS_5 })}`;
+const GRANTS = `revoke all on function ${PRIVILEGED_FUNCTIONS.map((name) => `cinema.${name}`).join(", ")} from public;`;
 
 /**
  * The migration locks no table and changes no function that running nodes use. Its objects may already exist, if the

@@ -4,10 +4,27 @@
  * @module
  */
 
-/** The tables and functions that a migration creates, by their names in the schema. */
-export interface NewObjects {
+import { FUNCTIONS_5 } from "./format_5.ts";
+
+/** Some tables and functions of a store, by their names in its schema. */
+export interface StoreObjects {
   readonly tables: readonly string[];
-  readonly functions?: readonly string[];
+  readonly functions: readonly string[];
+}
+
+/** What each format after the first creates, under today's names. */
+export const NEW_IN_FORMAT: Readonly<Record<number, StoreObjects>> = {
+  2: { tables: ["release", "run"], functions: ["change_shards_6"] },
+  3: { tables: ["collection", "item", "tag"], functions: ["read_6", "take_in_3"] },
+  4: { tables: ["cluster_key", "replica"], functions: [] },
+  5: { tables: ["inbox"], functions: FUNCTIONS_5 },
+  6: { tables: ["job", "dispatcher"], functions: ["commit_6", "read_jobs", "take_in_6"] },
+};
+
+/** The objects that the migrations from a format create. */
+export function newerThan(format: number): StoreObjects {
+  const added = Object.entries(NEW_IN_FORMAT).filter(([at]) => Number(at) > format).map(([, objects]) => objects);
+  return { tables: added.flatMap(({ tables }) => tables), functions: added.flatMap(({ functions }) => functions) };
 }
 
 /** A query for each role's rights on `shard`. A table without any grant has no list, and so its owner's rights. */
@@ -20,7 +37,7 @@ export const SHARD_RIGHTS_SQL = `select relnamespace as home, grantee, privilege
  * Grants new tables, their sequences and new functions. The cluster key and the `security definer` functions would let
  * a role that may only read change the store, so only writers get those.
  */
-export function grantsSql({ tables, functions = [] }: NewObjects): string {
+export function grantsSql({ tables, functions }: StoreObjects): string {
   return `do $grants$
 declare
   command text;

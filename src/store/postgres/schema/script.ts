@@ -6,6 +6,7 @@
 import { SHARDS } from "../../limits.ts";
 import { SHARD_HASH } from "../../../keyed/shard_of.ts";
 import { commitFunction } from "./commit_function.ts";
+import { grantsSql, newerThan } from "./grants.ts";
 import { PACKET_SCRIPT } from "./packet_script.ts";
 import { readFunction } from "./read_function.ts";
 import { FORMAT_VERSION, FORMATS } from "./tables.ts";
@@ -80,7 +81,10 @@ export function scriptFor(options: PostgresScriptOptions): string {
 export function migrationFrom(from: number, options: PostgresTablesOptions): string {
   const steps = FORMATS.map((text, at) => `${text}\n${formatRowSql(at + 1, options)}\n`).slice(from);
   // Leave out the two largest functions that format 6 drops, which keeps the script short enough for `psql -c`.
-  const text = [...steps, PACKET_SCRIPT].join("\n").replace(commitFunction(2), "").replace(readFunction(2), "");
+  const text = [...steps, grantsSql(newerThan(from)), PACKET_SCRIPT].join("\n").replace(commitFunction(2), "").replace(
+    readFunction(2),
+    "",
+  );
   const isUpgrade = from > 0 && from < FORMAT_VERSION;
   return inSchema(isUpgrade ? upgradeSql(from, text) : text, options.schema ?? DEFAULT_SCHEMA);
 }
