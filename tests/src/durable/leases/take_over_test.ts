@@ -160,3 +160,26 @@ test("a timer waits for the earlier tell of a shard that another process has tak
   await sim.advance(5_000);
   assertEquals(await sim.run(ask(service.at(Logs, "a")).note({ text: "end" })), ["tell", "timer", "end"]);
 });
+
+test("a service that closes while a timer waits for a lost shard leaves no timer behind", async () => {
+  using _ = recordLog();
+  const sim = new Processes();
+  const service = await sim.open("service", Orders);
+  await sim.run(ask(service.at(Orders, "a")).tellLog({}));
+  await sim.open("script", Orders);
+  await sim.advance(4_000);
+  service.host(Logs, () => new Notes({ texts: [] }));
+  await sim.run(ask(service.at(Logs, "a")).remind({ ms: 1_000 }));
+  await sim.advance(3_000);
+  await sim.run(service.close());
+  await sim.advance(1_000);
+  const { clock } = service.system;
+  const schedule = clock.schedule.bind(clock);
+  let timers = 0;
+  clock.schedule = (...args) => {
+    timers++;
+    return schedule(...args);
+  };
+  await sim.advance(5_000);
+  assertEquals(timers, 0);
+});

@@ -1,7 +1,7 @@
 // Work that Cinema retries while the store refuses it. In virtual time.
 
 import { assertEquals } from "@std/assert";
-import { ActorSystem, ask, MethodActor } from "../../../../mod.ts";
+import { ActorSystem, ask, MailboxFullError, MethodActor } from "../../../../mod.ts";
 import {
   type DurableContextOf,
   DurableMethodActor,
@@ -11,6 +11,8 @@ import {
   StoreError,
   workflow,
 } from "../../../../src/durable/mod.ts";
+import { reportRetry } from "../../../../src/durable/shard/store_retries.ts";
+import { NotStoredError, ShardLostError } from "../../../../src/keyed/errors.ts";
 import { Simulation } from "../../../../src/testing/mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { test } from "../../../support/pure.ts";
@@ -130,3 +132,13 @@ for (const [reason, subjects] of [["full", ["job"]], ["unreachable", []]] as con
     assertEquals(await sim.reported(), [...subjects]);
   });
 }
+
+test("reportRetry() logs neither the loss of a shard nor an error that the store has not caused", async () => {
+  using log = recordLog();
+  const system = new ActorSystem();
+  const about = { target: "/job/a", messageType: "grant" };
+  reportRetry(system, "job", new NotStoredError("Lost", { ...about, cause: new ShardLostError("Taken") }));
+  reportRetry(system, "job", new MailboxFullError("Full", about));
+  await system.shutdown();
+  assertEquals(log.records, []);
+});
