@@ -101,6 +101,47 @@ for (const kind of ["name", "member", "received"] as const) {
     });
   }
 
+  test(`the notice of a leave waits for no ask to another actor (${kind})`, async () => {
+    const { sim, home, away, boss, heard, addresses } = await stage();
+    away.node.register("other", away.system.spawn(() => new Worker()), Working);
+    await sim.advance(2_000);
+    const name = new ClusterClient(home.node).remoteAddr("other", Working);
+    const other = kind === "received" ? await sim.run(ask(name).address()) : name;
+    await boss.watch({ worker: addresses[kind] });
+    await boss.assign({ worker: addresses[kind], ms: 1_000 });
+    await boss.assign({ worker: other, ms: 8_000 });
+    await sim.advance(100);
+    const left = away.node.leave();
+    await sim.advance(1_100);
+    assertEquals(heard, ["done", "node-down"]);
+    await sim.run(left);
+    await sim.advance(100);
+    assertEquals(heard, ["done", "node-down", "done"]);
+  });
+
+  test(`the notice of a leave follows the result of an ask that waits behind tells (${kind})`, async () => {
+    using _log = recordLog();
+    const { sim, away, boss, heard, addresses } = await stage();
+    const worker = addresses[kind];
+    await boss.watch({ worker });
+    for (let n = 0; n < 1_000; n++) tell(worker).work({ ms: 5 });
+    await boss.assign({ worker, ms: 0 });
+    await sim.advance(100);
+    await sim.run(away.node.leave());
+    await sim.advance(1_000);
+    assertEquals({ count: heard.length, last: heard[1] }, { count: 2, last: "node-down" });
+  });
+
+  test(`the notice of a leave follows the reply to an ask through another kind of address (${kind})`, async () => {
+    const { sim, away, boss, heard, addresses } = await stage();
+    await boss.watch({ worker: addresses[kind] });
+    await boss.assign({ worker: kind === "received" ? addresses.name : addresses.received, ms: 3_000 });
+    await sim.advance(100);
+    await sim.run(away.node.leave());
+    await sim.advance(100);
+    assertEquals(heard, ["done", "node-down"]);
+  });
+
   test(`the notice of a leave comes at once if no ask is open (${kind})`, async () => {
     const { sim, away, boss, heard, addresses } = await stage();
     await boss.watch({ worker: addresses[kind] });
