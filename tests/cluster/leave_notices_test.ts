@@ -40,7 +40,10 @@ class Boss extends MethodActor {
     ctx.watch(worker);
   }
   assign({ worker, ms }: { worker: WorkerRef; ms: number }, ctx: ContextOf<Boss>): void {
-    const done = worker.send({ type: "work", ms }, { timeout: Infinity });
+    const done = worker.send({ type: "work", ms }, { timeout: Infinity }).then(async () => {
+      // A reply may pass through many async functions of the program, which the notice must not overtake.
+      for (let n = 0; n < 30; n++) await Promise.resolve();
+    });
     ctx.pipeToSelf(done, () => ({ type: "hear", what: "done" }), () => ({ type: "hear", what: "failed" }));
   }
   hear({ what }: { what: string }): void {
@@ -188,4 +191,17 @@ test("a node's own leave gives no notice to a watch that is still looking for it
   await sim.run(home.node.leave({ timeout: 100 }));
   await sim.advance(60_000);
   assertEquals(heard, []);
+});
+
+test("a large ask is answered if both nodes leave, although the port refuses the connection for small ones", async () => {
+  const { sim, home, away, addresses: { name } } = await stage();
+  // This ask keeps the clients of `home` open while it leaves.
+  home.node.register("keeper", home.system.spawn(() => new Worker()), Working);
+  await sim.advance(2_000);
+  ask(new ClusterClient(away.node).remoteAddr("keeper", Working)).work({ ms: 4_000 });
+  const job = { type: "work", ms: 3_000, padding: "x".repeat(500_000) } as const;
+  const done = name.send(job).then(() => "done", String);
+  await sim.advance(500);
+  await sim.run(Promise.all([home.node.leave(), away.node.leave()]));
+  assertEquals(await done, "done");
 });

@@ -29,6 +29,7 @@ class Stage implements AsyncDisposable {
   readonly lost: Loss[] = [];
   readonly connections: ActorConnections;
   opened = 0;
+  hasLeft = false;
   readonly #system = new ActorSystem();
   readonly #network = new MemoryNetwork();
   readonly #servers: RemoteServer[] = [];
@@ -38,7 +39,7 @@ class Stage implements AsyncDisposable {
       this.opened++;
       const options = { hostname: id, port: 1, transport: this.#network, clock: this.clock, node: new LocalNode("a") };
       return openClient(new Dialler(options, undefined), options, id);
-    }, (event) => this.lost.push(event));
+    }, { lost: (event) => this.lost.push(event), hasLeft: () => this.hasLeft });
   }
 
   /** Starts a node with one desk, which is to be asked by way of the client. */
@@ -230,4 +231,22 @@ Deno.test("a client that is opened after the close stays open while it is used, 
   assertEquals([stage.opened, ...stage.connections.nodes], [1, "b"]);
   await stage.clock.advance(100);
   assertEquals([...stage.connections.nodes], []);
+});
+
+Deno.test("a message waits for a port that refuses, unless this node has left, which then keeps no timer", async () => {
+  await using stage = new Stage();
+  const early = ask(stage.connections.to(to("b")), "go");
+  await stage.clock.advance(200);
+  await stage.serve("b");
+  stage.gates.open("go");
+  await stage.clock.advance(500);
+  assertEquals(await early, "go");
+  stage.hasLeft = true;
+  await stage.connections.close(1_000);
+  const late = ask(stage.connections.to(to("c")), "go").catch(({ outcome }) => outcome);
+  await stage.clock.settle();
+  assertEquals(await late, "not-delivered");
+  const failedAt = stage.clock.now();
+  await stage.clock.runUntilIdle();
+  assertEquals(stage.clock.now(), failedAt);
 });

@@ -48,3 +48,19 @@ test("leave() waits for a slow connection if an ask of a service needs it", asyn
   await sim.run(done);
   assertEquals(seen, [1, 1]);
 });
+
+test("a leaving node fails an ask immediately if the port of its receiver refuses connections", async () => {
+  const files = new FileService();
+  const { sim } = files;
+  await files.cluster();
+  const node = await sim.start("leaver", async (process) => {
+    const node = new ClusterNode(process.host, process.addr, process);
+    await node.join(["server:7000"]);
+    return node;
+  });
+  await sim.advance(2_000);
+  sim.crash("server", { isFast: true });
+  const asked = new ClusterClient(node).remoteAddr("one", FilesProtocol).send(PUT).catch(({ outcome }) => outcome);
+  await sim.run(node.leave(), 100);
+  assertEquals(await asked, "not-delivered");
+});

@@ -7,7 +7,6 @@
 import process from "node:process";
 import { MessageError } from "@cinema/cinema";
 import type { DurableEvent, Entities } from "@cinema/cinema/durable";
-import { OUTAGE_MS } from "../../../../remote/limits.ts";
 import { HEARTBEAT_MS, LEASE_MS } from "../../../../src/keyed/limits.ts";
 import type { Plan } from "../runner/checker.ts";
 import { History } from "../runner/history.ts";
@@ -24,7 +23,6 @@ export const REPLICAS_LAWS: Readonly<Record<string, string>> = {
 };
 
 export const REPLICAS_EXCUSES = {
-  "a late message opens a connection": "If several nodes leave at the same time",
   "a successor is not known yet": "closes within a second of its successor's start",
 };
 
@@ -60,8 +58,6 @@ const PATIENT_MS = 100_000;
 /** Enough for most histories. One that seems to break a law after this time gets the patient one too. */
 const BRIEF_MS = 4_000;
 const READ_MS_MAX = 900_000;
-/** After this time, a node that has left closes a connection that it has opened since. */
-const LATE_IDLE_MS = 1_000;
 /** After this time, all nodes know which code a new replica runs. */
 const NEWS_MS = 1_000;
 
@@ -98,7 +94,6 @@ export class Replicas {
     this.history = history;
     this.fleet = new Fleet(seed, setup, history, {
       opened: (entities, run) => this.#opened(entities, run),
-      excusesLeftovers: (run) => this.#excusesLeftovers(run),
       closing: (run) => Promise.all([this.#service.closing?.(run), ...this.#openCalls.get(run)!]),
     });
   }
@@ -176,15 +171,6 @@ export class Replicas {
     this.history.cover("nothing is held");
     verdict(this.history);
     releaseProcesses();
-  }
-
-  /** A connection that opens after a leave has one timer that closes it, and one that ends its attempts to connect. */
-  #excusesLeftovers({ leftovers, leavesAt }: Run): boolean {
-    const leaves = this.fleet.troublesIn(leavesAt, this.now).filter(({ kind }) => kind === "leave");
-    const isConnecting = [LATE_IDLE_MS, OUTAGE_MS].every((ms) => leftovers.includes(`a timer of ${ms} ms`));
-    const isExcused = leaves.length > 1 && isConnecting && !leftovers.some((left) => left.startsWith("the actor"));
-    if (isExcused) this.history.excuse("a late message opens a connection");
-    return isExcused;
   }
 
   #opened(entities: Entities, run: Run): void {
