@@ -42,6 +42,7 @@ export class Heartbeat {
   #restartedAt = -Infinity;
   readonly #pastTimelines: Set<string | undefined> = new Set();
   #pendingBeat: Promise<void> | undefined;
+  #hasEnded = false;
   #pendingLossReport: Promise<void> | undefined;
   /** Set from a failed call to the store until the next heartbeat succeeds. */
   #outage: { readonly error: unknown } | undefined;
@@ -196,8 +197,15 @@ export class Heartbeat {
     if (this.#pendingBeat === undefined) await this.#startOrJoinBeat();
   }
 
+  /** Resolves after a heartbeat that was sent after this call. A pending one may miss a lease that has just begun. */
+  async refresh(): Promise<void> {
+    await this.#pendingBeat;
+    if (!this.#hasEnded) await this.#startOrJoinBeat();
+  }
+
   /** Ends the lease, so that other nodes can take this node's shards at once. */
   async end(): Promise<void> {
+    this.#hasEnded = true;
     this.#housekeeper.close();
     const ended = this.#store.endLease(this.#node).catch(ignore("The lease expires anyway"));
     await Promise.all([ended, this.#reportLostCommits()]);

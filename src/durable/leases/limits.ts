@@ -57,6 +57,9 @@ export const HANDLER_ABORT_DELAY_MS: number = 2 * HEARTBEAT_MS;
  */
 export const PROJECTION_STOP_WAIT_MS = 500;
 
+/** How long a closing node waits for a successor. Its offer and its lease become known within a few round trips. */
+export const SUCCESSOR_WAIT_MS = 1_000;
+
 /** How many batches of one projection a cluster node handles concurrently: too few to exhaust a shared pool. */
 export const PROJECTION_BATCHES_MAX = 4;
 

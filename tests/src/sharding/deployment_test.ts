@@ -1,8 +1,11 @@
 // Deployments, during which nodes run code of several versions. In virtual time.
 
 import { assert, assertEquals } from "@std/assert";
-import { type Entities, entity, MemoryStore } from "../../../src/durable/mod.ts";
+import { ClusterNode } from "../../../cluster/mod.ts";
+import { ActorSystem } from "../../../mod.ts";
+import { Entities, entity, MemoryStore, workflow } from "../../../src/durable/mod.ts";
 import { shardOf } from "../../../src/keyed/shard_of.ts";
+import { Simulation } from "../../../src/testing/mod.ts";
 import { AuditedStore } from "../../support/audited.ts";
 import { Nodes } from "./nodes.ts";
 import { type Add, addAll, count, Counter, hosting, KEYS, Sum } from "./counters.ts";
@@ -59,4 +62,67 @@ Deno.test("a node hands the shards of many kinds over as fast as those of one", 
   await nodes.run(Promise.all(kinds.flatMap((kind) => KEYS.map((key) => a.at(kind, key).send({ type: "add" })))));
   nodes.link("a").slowMs = 25;
   await nodes.run(a.close(), 1_000);
+});
+
+const Waits = workflow<void, void>("wait");
+
+/** A node with old code, and one with new code that has stored all counters. */
+async function halfDeployed(seed: number) {
+  const sim = new Simulation({ seed, delayMs: [0.5, 5] });
+  const store = new MemoryStore({ shards: 8, forgets: false });
+  const start = (id: string, version: number) =>
+    sim.start(id, async (process) => {
+      const node = new ClusterNode(id, process.addr, { ...process, preset: "wan" });
+      await node.join(["old:7000"]);
+      const entities = await Entities.open(new ActorSystem(process), { store: process.reach(store), node });
+      hosting(version)(entities);
+      entities.host(Waits, async (_, { step, sleep }) => {
+        await step("work", () => new Promise<void>((resolve) => process.clock.schedule(100, resolve)));
+        await sleep(2_000);
+      }, { version: `${version}` });
+      return entities;
+    });
+  const old = await start("old", 0);
+  const replaced = await start("replaced", 1);
+  await sim.advance(3_000);
+  await sim.run(addAll(old));
+  return { sim, start, old, replaced };
+}
+
+for (const seed of [1, 2, 3]) {
+  Deno.test(`no actor is held if a node closes as soon as its successor has started (seed ${seed})`, async () => {
+    const { sim, start, old, replaced } = await halfDeployed(seed);
+    await start("successor", 1);
+    const closed = replaced.close();
+    for (let round = 2; round < 20; round++) assertEquals(new Set(await sim.run(addAll(old))), new Set([round]));
+    await sim.run(closed, 200);
+  });
+}
+
+Deno.test("a closing node with running steps keeps its workflows for a successor that starts a moment later", async () => {
+  const { sim, start, old, replaced } = await halfDeployed(1);
+  await sim.run(Promise.all(KEYS.map((key) => old.at(Waits, key).start())));
+  const givenTo = new Set<string | undefined>();
+  replaced.events.pipeTo(
+    new WritableStream({ write: (event) => void (event.kind === "shard-given-up" && givenTo.add(event.to)) }),
+  );
+  const closed = replaced.close({ timeout: 10_000 });
+  await sim.advance(300);
+  await start("successor", 1);
+  await sim.run(closed);
+  await sim.run(Promise.all(KEYS.map((key) => old.at(Waits, key).result())));
+  assertEquals(givenTo, new Set(["successor"]));
+});
+
+Deno.test("the last node with new code serves its shards while it waits for a successor, and then closes", async () => {
+  const { sim, old, replaced } = await halfDeployed(1);
+  const closed = replaced.close();
+  await sim.advance(800);
+  assertEquals(new Set(await sim.run(addAll(old))), new Set([2]));
+  await sim.run(closed, 400);
+});
+
+Deno.test("the wait for a successor leaves half of a short timeout for the moves", async () => {
+  const { sim, replaced } = await halfDeployed(1);
+  await sim.run(replaced.close({ timeout: 600 }), 500);
 });

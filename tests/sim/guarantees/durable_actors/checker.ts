@@ -5,7 +5,7 @@
 
 import type { Checker, Plan } from "../runner/checker.ts";
 import type { History } from "../runner/history.ts";
-import { Replicas, REPLICAS_EXCUSES, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
+import { Replicas, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
 import type { Run } from "../world/run.ts";
 import { REPLICAS_FAULTS, type ReplicasSetup } from "../world/weather.ts";
 import * as calls from "./call_laws.ts";
@@ -19,7 +19,7 @@ import { StoredLog } from "./stored_log.ts";
 export const durableActors: Checker<ReplicasSetup, Step> = {
   name: "durable_actors",
   laws: { ...REPLICAS_LAWS, ...LAWS },
-  excuses: { ...REPLICAS_EXCUSES, ...EXCUSES },
+  excuses: EXCUSES,
   faults: REPLICAS_FAULTS,
   lawsOfFaults: [...SHUTDOWN_LAWS, "a shutdown fails nothing"],
   calls: ["Entities.host", "Entities.hostInMemory", "Entities.project", "Entities.close"],

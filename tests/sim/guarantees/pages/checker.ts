@@ -10,7 +10,7 @@ import { ignore } from "../../../../src/base/waiting/ignore.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import { Dice } from "../runner/dice.ts";
 import type { History } from "../runner/history.ts";
-import { Replicas, REPLICAS_EXCUSES, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
+import { Replicas, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
 import { REPLICAS_FAULTS, type ReplicasSetup } from "../world/weather.ts";
 import { checkCalls, checkPresence, checkStart, checkStreams, EXCUSES, LAWS } from "./laws.ts";
 import type { Server } from "./link.ts";
@@ -21,7 +21,7 @@ import { Drafts, hostKinds, openGateway, Rooms, STOP } from "./server.ts";
 export const pages: Checker<ReplicasSetup, Step> = {
   name: "pages",
   laws: { ...REPLICAS_LAWS, ...LAWS },
-  excuses: { ...REPLICAS_EXCUSES, ...EXCUSES },
+  excuses: EXCUSES,
   faults: [...REPLICAS_FAULTS, "page is cut", "page stalls", "page goes silent"],
   lawsOfFaults: SHUTDOWN_LAWS,
   seeds: {

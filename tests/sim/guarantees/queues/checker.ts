@@ -7,7 +7,7 @@
 import { type Entities, type Workflow, workflow } from "@cinema/cinema/durable";
 import type { Checker, Plan } from "../runner/checker.ts";
 import type { History } from "../runner/history.ts";
-import { Replicas, REPLICAS_EXCUSES, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
+import { Replicas, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
 import type { Run } from "../world/run.ts";
 import { STORE_EPOCH } from "../world/setup.ts";
 import { REPLICAS_FAULTS } from "../world/weather.ts";
@@ -18,7 +18,7 @@ import { Settings } from "./settings.ts";
 export const queues: Checker<Setup, Step> = {
   name: "queues",
   laws: { ...REPLICAS_LAWS, ...LAWS },
-  excuses: REPLICAS_EXCUSES,
+  excuses: {},
   faults: REPLICAS_FAULTS,
   lawsOfFaults: SHUTDOWN_LAWS,
   calls: ["Entities.limitQueue", "Entities.pauseQueue", "Entities.resumeQueue"],

@@ -8,7 +8,7 @@ import type { Entities } from "@cinema/cinema/durable";
 import { parkAll } from "../../../support/parking.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import type { History } from "../runner/history.ts";
-import { Replicas, REPLICAS_EXCUSES, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
+import { Replicas, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
 import type { Run } from "../world/run.ts";
 import { REPLICAS_FAULTS } from "../world/weather.ts";
 import { CarefulOperator } from "./careful_operator.ts";
@@ -23,7 +23,7 @@ import { hostShop, KINDS, Parcels, UNDO_REJECTED } from "./shop.ts";
 export const repairs: Checker<Setup, Step> = {
   name: "repairs",
   laws: { ...REPLICAS_LAWS, ...LAWS },
-  excuses: REPLICAS_EXCUSES,
+  excuses: {},
   faults: [...REPLICAS_FAULTS, ...MISHAPS],
   lawsOfFaults: [...SHUTDOWN_LAWS, "a failed repair takes effect at most once"],
   calls: [...VERBS.map((verb) => `WorkflowRef.${verb}`), "Schedule.trigger", "Schedule.backfill"],

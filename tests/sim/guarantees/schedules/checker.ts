@@ -6,7 +6,7 @@
 
 import type { Checker, Plan } from "../runner/checker.ts";
 import type { History } from "../runner/history.ts";
-import { Replicas, REPLICAS_EXCUSES, REPLICAS_LAWS, SHUTDOWN_LAWS } from "../world/replicas.ts";
+import { Replicas, REPLICAS_LAWS, SHUTDOWN_LAWS } from "../world/replicas.ts";
 import { REPLICAS_FAULTS } from "../world/weather.ts";
 import { Errands } from "./errands.ts";
 import { LAWS } from "./laws.ts";
@@ -16,7 +16,7 @@ import { draw, type Setup, type Step } from "./plan.ts";
 export const schedules: Checker<Setup, Step> = {
   name: "schedules",
   laws: { ...REPLICAS_LAWS, ...LAWS },
-  excuses: REPLICAS_EXCUSES,
+  excuses: {},
   faults: REPLICAS_FAULTS,
   lawsOfFaults: SHUTDOWN_LAWS,
   calls: ["Schedule.set", "Schedule.pause", "Schedule.resume", "Schedule.delete"],

@@ -10,7 +10,7 @@ import { ignore } from "../../../../src/base/waiting/ignore.ts";
 import { parkAll } from "../../../support/parking.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import type { History } from "../runner/history.ts";
-import { Replicas, REPLICAS_EXCUSES, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
+import { Replicas, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
 import { CHAOS_TO_MS, REPLICAS_FAULTS } from "../world/weather.ts";
 import { checkEnd, checkMessages, checkStart, isEnd } from "./call_laws.ts";
 import { placeOrder } from "./clients.ts";
@@ -24,7 +24,7 @@ import { BUG, hostWorkflows, KINDS, LEDGERS, Ledgers, Reruns, Ticks, TIMES } fro
 export const workflows: Checker<Setup, Step> = {
   name: "workflows",
   laws: { ...REPLICAS_LAWS, ...LAWS },
-  excuses: REPLICAS_EXCUSES,
+  excuses: {},
   faults: REPLICAS_FAULTS,
   lawsOfFaults: [
     ...SHUTDOWN_LAWS,

@@ -22,10 +22,6 @@ export const REPLICAS_LAWS: Readonly<Record<string, string>> = {
   "nothing is held": "No fault and no new release makes an actor or a workflow wait for an operator.",
 };
 
-export const REPLICAS_EXCUSES = {
-  "a successor is not known yet": "closes within a second of its successor's start",
-};
-
 /** Replicas shut down only as a fault. */
 export const SHUTDOWN_LAWS: readonly string[] = ["a shutdown ends", "a shutdown leaves nothing"];
 
@@ -58,8 +54,6 @@ const PATIENT_MS = 100_000;
 /** Enough for most histories. One that seems to break a law after this time gets the patient one too. */
 const BRIEF_MS = 4_000;
 const READ_MS_MAX = 900_000;
-/** After this time, all nodes know which code a new replica runs. */
-const NEWS_MS = 1_000;
 
 /** The faults that can keep a node, or a link to it, silent for over a second. */
 const STALLS: readonly Trouble["kind"][] = [
@@ -194,15 +188,6 @@ export class Replicas {
 
   #judgeHold(hold: Hold): void {
     if (this.#service.isPlanned?.(hold)) return;
-    const { runs, living } = this.fleet;
-    const hasLeftEarly = ({ leavesAt, release }: Run) => {
-      if (leavesAt > this.now || leavesAt + RECOVERY_MS < this.now) return false;
-      const heirs = living.filter((other) => other.release >= release && other.leavesAt > leavesAt);
-      return heirs.every(({ host }) => this.fleet.troublesIn(leavesAt - NEWS_MS, Infinity, [host]).some(isStart));
-    };
-    if (`${hold.error}`.includes("written by newer code") && runs.some(hasLeftEarly)) {
-      return this.history.excuse("a successor is not known yet");
-    }
     this.history.violate("nothing is held", `${hold.key}: ${hold.error}`, hold.key);
   }
 }
@@ -213,10 +198,6 @@ export class Replicas {
  */
 function releaseProcesses(): void {
   for (const listener of process.listeners("exit")) listener(0);
-}
-
-function isStart({ kind }: Trouble): boolean {
-  return kind === "start";
 }
 
 function findsFault(verdict: Verdict): boolean {
