@@ -46,8 +46,8 @@ export interface NodeWritable {
 
 /** The part of a `WebSocketServer` of `ws` that a gateway uses. */
 export interface NodeSocketServer {
-  /** The server's options, in which the gateway sets its limits. A wrapper without them must set its own. */
-  readonly options?: { maxPayload?: number | undefined; closeTimeout?: number | undefined };
+  /** The server's options, in which the gateway sets `maxPayload`. A wrapper without them must set its own limit. */
+  readonly options?: { maxPayload?: number | undefined };
   /** Completes a handshake. */
   handleUpgrade(
     request: never,
@@ -120,7 +120,7 @@ const CLOSE_TIMEOUT_MS = 3_000;
  *
  * @param api The gateway, from {@linkcode gateway}.
  * @param sockets A `WebSocketServer` of the package `ws`, created with `noServer: true`. The gateway sets its
- * `maxPayload` and `closeTimeout`, so use it for no other sockets.
+ * `maxPayload`, so use it for no other sockets.
  * @param options The mount path.
  * @returns Listeners for the server's `"request"` and `"upgrade"` events.
  * @throws {TypeError} If `path` does not begin with a slash.
@@ -185,15 +185,22 @@ export function nodeHandlers(
         let isUpgraded = false;
         const response = await api.fetch(requestOf(incoming), (_, listener) => {
           raw.on("close", () => listener.closed());
-          if (sockets.options !== undefined) {
-            sockets.options.maxPayload = api.limits.frameBytes;
-            sockets.options.closeTimeout = CLOSE_TIMEOUT_MS;
-          }
+          if (sockets.options !== undefined) sockets.options.maxPayload = api.limits.frameBytes;
           sockets.handleUpgrade(incoming as never, raw as never, head as never, (socket) => {
+            socket.on("error", () => destroyIfSilent(raw));
             // The socket closes after any error. Until then, `ws` resumes reading, and its garbage can exceed 100 MB.
             socket.on("error", () => backgroundClock.schedule(0, () => (raw as UpgradeSocket).pause?.()));
             socket.on("message", (data, isBinary) => listener.message(isBinary ? data : String(data)));
-            listener.open(socket);
+            listener.open({
+              get bufferedAmount() {
+                return socket.bufferedAmount;
+              },
+              send: (text) => socket.send(text),
+              close(code, reason) {
+                socket.close(code, reason);
+                destroyIfSilent(raw);
+              },
+            });
           });
           isUpgraded = true;
           return new Response();
@@ -205,6 +212,13 @@ export function nodeHandlers(
       answer().catch(() => raw.destroy());
     },
   };
+}
+
+/** Destroys a closing socket unless its client confirms the close in time. */
+function destroyIfSilent(raw: NodeWritable): void {
+  if (raw.destroyed) return;
+  const timer = backgroundClock.schedule(CLOSE_TIMEOUT_MS, () => raw.destroy());
+  raw.on("close", () => timer.cancel());
 }
 
 /** Rejects an upgrade to which no listener has written a handshake in time. Node.js would keep it open forever. */

@@ -2,12 +2,14 @@
 
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { Buffer } from "node:buffer";
+import { EventEmitter } from "node:events";
 import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { ActorSystem } from "../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../src/durable/mod.ts";
 import { gateway, nodeHandlers, type NodeOptions } from "../../../src/web/mod.ts";
 import { connect as connectClient } from "../../../src/web/browser/mod.ts";
+import { heavyTest } from "../../support/long.ts";
 import { needs } from "../../support/permissions.ts";
 import { schema } from "./kinds.ts";
 
@@ -204,9 +206,9 @@ Deno.test("with the path option, a gateway handles only requests at or below tha
   assertThrows(() => site.handlers({ path: "api" }), TypeError, 'write a path such as "/api"');
 });
 
-Deno.test("nodeHandlers sets the limits of its WebSocketServer before each handshake", async () => {
+Deno.test("nodeHandlers sets the maxPayload of its WebSocketServer before each handshake", async () => {
   await using site = await open();
-  const options = { maxPayload: 100 * 2 ** 20, closeTimeout: 30_000 };
+  const options = { maxPayload: 100 * 2 ** 20 };
   let seen: unknown;
   const { upgrade } = nodeHandlers(site.api, {
     options,
@@ -220,7 +222,28 @@ Deno.test("nodeHandlers sets the limits of its WebSocketServer before each hands
     "cinema.1",
   );
   await new Promise((resolve) => socket.onclose = resolve);
-  assertEquals(seen, { maxPayload: site.api.limits.frameBytes, closeTimeout: 3_000 });
+  assertEquals(seen, { maxPayload: site.api.limits.frameBytes });
+});
+
+heavyTest("nodeHandlers destroys a socket whose client confirms no close, after a goodbye or an error", async () => {
+  await using site = await open();
+  const opened = { goodbye: Promise.withResolvers<EventEmitter>(), error: Promise.withResolvers<EventEmitter>() };
+  const waiting = Object.values(opened);
+  let goodbyes = 0;
+  const { upgrade } = nodeHandlers(site.api, {
+    handleUpgrade(_, _raw, _head, accepted) {
+      const socket = Object.assign(new EventEmitter(), { bufferedAmount: 0, send() {}, close: () => goodbyes++ });
+      accepted(socket);
+      waiting.shift()!.resolve(socket);
+    },
+  });
+  const port = await site.listen(createServer().on("upgrade", upgrade));
+  const afterGoodbye = handshake(port, "/", "cinema.1");
+  (await opened.goodbye.promise).emit("message", "malformed", true);
+  const afterError = handshake(port, "/", "cinema.1");
+  (await opened.error.promise).emit("error", new RangeError("Max payload size exceeded"));
+  await Promise.all([afterGoodbye, afterError]);
+  assertEquals(goodbyes, 1);
 });
 
 Deno.test("on Deno.serve, a gateway refuses a WebSocket, and the default client connects without a retry", async () => {
