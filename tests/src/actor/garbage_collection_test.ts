@@ -17,6 +17,7 @@ import { serve, Source } from "../../remote/stage.ts";
 import { DurableActor, type DurableContext, Entities, entity, MemoryStore } from "../../../src/durable/mod.ts";
 import { pageOf, present, removed } from "../../support/cluster_records.ts";
 import { collect, leftOf } from "../../support/garbage.ts";
+import { until } from "../../support/patience.ts";
 
 interface Ping extends Message<string> {
   type: "ping";
@@ -126,6 +127,24 @@ Deno.test("a received stream that the program drops is collected, which cancels 
     await sim.advance(10);
   }
   assertEquals(source.isCancelled, true);
+});
+
+Deno.test("dropping a local stream of an ask with a signal cancels its source only if it was read", async () => {
+  const sources = { listed: new Source(() => "line"), read: new Source(() => "line") };
+  class Logs extends MethodActor {
+    list() {
+      return { listed: sources.listed.stream, read: sources.read.stream };
+    }
+  }
+  await using system = new ActorSystem();
+  const stop = new AbortController();
+  const dropped = await ask(system.spawn(() => new Logs())).list({}, { signal: stop.signal }).then(async (reply) => {
+    await reply.read.getReader().read();
+    return [new WeakRef(reply.listed), new WeakRef(reply.read)];
+  });
+  assertEquals(await leftOf(dropped), 0);
+  await until(() => sources.read.isCancelled);
+  assertEquals(sources.listed.stream.locked, false);
 });
 
 /** How many bytes of heap each of `count` calls leaves behind, after as many calls to warm up. */

@@ -84,6 +84,20 @@ test("an ask's signal fails the streams of its reply, and cancels their sources"
   assertEquals({ ...sources }, { reasons: files.map(() => reason), pulled: 1 });
 });
 
+test("an ask's signal locks no stream before its first read, and its abort spares one with another reader", async () => {
+  const { clock, echo, sources, stop } = stage();
+  const reply = sources.open();
+  const listed = await ask(echo).now({ reply }, { signal: stop.signal }) as ReadableStream<number>;
+  const reader = reply.getReader();
+  stop.abort(new RangeError("The listing is over"));
+  await clock.settle();
+  assertEquals({ read: await reader.read(), reasons: sources.reasons }, {
+    read: { done: false, value: 0 },
+    reasons: [],
+  });
+  await assertRejects(() => listed.getReader().read(), RangeError);
+});
+
 test("an ask's signal fails a read that waits", async () => {
   const { echo, stop } = stage();
   const stream = await ask(echo).now({ reply: new ReadableStream() }, { signal: stop.signal }) as ReadableStream;
