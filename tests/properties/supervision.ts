@@ -219,7 +219,7 @@ async function checkFamily(
   await system.clock.advance(100);
   assertEquals(records.map(({ madeAt }) => madeAt.length), made);
   assertEquals(addrs.map(({ isAlive }) => isAlive), addrs.map((_, n) => alive.has(n)));
-  // Their parent has no hook that could tell it, so each end is told of, once.
+  // Each end is reported once.
   assertEquals(told.toSorted(), addrs.filter(({ isAlive }) => !isAlive).map(({ id }) => id).toSorted());
 }
 

@@ -1,7 +1,7 @@
-// Failures in random trees: each is heard of by a hook, or known to an asker, or told to `onUnobservedFailure`.
+// Failures in random trees: each is known to an asker, or told to `onUnobservedFailure`.
 
 import { assert, assertEquals } from "@std/assert";
-import { Actor, type Addr, type Context, SupervisorStrategy, type Terminated } from "../../../mod.ts";
+import { Actor, type Addr, type Context, SupervisorStrategy } from "../../../mod.ts";
 import { cellOf } from "../../../src/actor/runtime/sending/sending.ts";
 import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { act, boom, type Do, Scripted, Stage } from "../../support/scripted.ts";
@@ -14,7 +14,6 @@ const POLICIES = ["one-for-one", "one-for-all", "rest-for-one"] as const;
 class Forest {
   readonly stage: Stage = new Stage();
   readonly all: Addr<Do>[] = [];
-  readonly heard: Set<unknown> = new Set();
   readonly #random: SeededRandom;
 
   constructor(seed: number) {
@@ -81,20 +80,13 @@ class Deaf extends Actor<Do> {
   do({ run }: Do, ctx: Context<Do>): unknown {
     return run(ctx, new Scripted());
   }
-
-  /** Notes a notice. */
-  protected note({ addr }: Terminated): void {
-    this.#forest.heard.add(addr);
-  }
 }
 
 class Hearing extends Deaf {
-  override terminated(notice: Terminated): void {
-    this.note(notice);
-  }
+  override terminated(): void {}
 }
 
-Deno.test("every fatal failure in a random actor tree reaches an asker, a hook, or onUnobservedFailure once", async () => {
+Deno.test("every fatal failure in a random actor tree reaches an asker, or onUnobservedFailure once", async () => {
   let told = 0;
   for (let seed = 1; seed <= 300; seed++) {
     const forest = new Forest(seed);
@@ -110,11 +102,10 @@ Deno.test("every fatal failure in a random actor tree reaches an asker, a hook, 
     const fatal = unobserved.filter(({ isFatal }) => isFatal !== false);
     const addrs: Set<unknown> = new Set(fatal.map(({ addr }) => addr));
     assertEquals(addrs.size, fatal.length, `seed ${seed}: one was told twice`);
-    assert(addrs.isDisjointFrom(forest.heard), `seed ${seed}: one was told although a hook heard of it`);
     for (const addr of forest.all) {
       const { terminated, isFailureKnown } = cellOf(addr)!;
       const hasFailed = terminated!.reason === "failed" || terminated!.reason === "restart-limit";
-      assert(!hasFailed || isFailureKnown || forest.heard.has(addr) || addrs.has(addr), `seed ${seed}: ${addr.id}`);
+      assert(!hasFailed || isFailureKnown || addrs.has(addr), `seed ${seed}: ${addr.id}`);
     }
     told += fatal.length;
   }

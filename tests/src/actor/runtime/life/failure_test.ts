@@ -2,15 +2,12 @@
 
 import { assert, assertEquals, assertRejects, assertStrictEquals } from "@std/assert";
 import {
-  Actor,
   ActorFailedError,
   type Addr,
-  type Context,
   type Message,
   Rejection,
   SupervisorStrategy,
   type SystemEvent,
-  type Terminated,
 } from "../../../../../mod.ts";
 import { TestProbe } from "../../../../../src/testing/probe.ts";
 import { needs } from "../../../../support/permissions.ts";
@@ -198,7 +195,7 @@ Deno.test("a rejected promise that a handler does not await does not fail the ac
   assertEquals(late.length, 1);
 });
 
-Deno.test("onUnobservedFailure runs once for a failure, unless an asker or a watcher sees it", async () => {
+Deno.test("onUnobservedFailure runs once for a failure, unless an asker sees it", async () => {
   await using stage = new Stage();
   const { clock, system, unobserved } = stage;
   const fail = async (observe: (addr: Addr<Do>) => unknown): Promise<number> => {
@@ -211,7 +208,7 @@ Deno.test("onUnobservedFailure runs once for a failure, unless an asker or a wat
   assertEquals(await fail(() => {}), 1);
   // Many wait for an end, and do not look why it came.
   assertEquals(await fail((addr) => [addr.closed]), 1);
-  assertEquals(await fail((addr) => new TestProbe(system).watch(addr)), 0);
+  assertEquals(await fail((addr) => new TestProbe(system).watch(addr)), 1);
   assertEquals(await fail((addr) => void addr.send(act(boom)).catch(() => "known")), 0);
   assertEquals(await fail((addr) => addr.writable()), 1);
   // The asker knows of the first failure, and nobody of that of the factory.
@@ -226,14 +223,14 @@ Deno.test("onUnobservedFailure runs once for a failure, unless an asker or a wat
   await reader.cancel();
 });
 
-Deno.test("onUnobservedFailure gets reason and error, and skips normal stops and failures that a parent sees", async () => {
+Deno.test("onUnobservedFailure gets reason and error, and skips normal stops and failures that escalate", async () => {
   await using stage = new Stage();
   const { unobserved } = stage;
   const addrs = new Map<string, Addr<Do>>();
   await stage.spawn("p", parentOf([], addrs, { c: {}, d: { strategy: SupervisorStrategy.escalate } }));
   addrs.get("c")!.doSend(act(boom));
   await stage.clock.settle();
-  assertEquals(unobserved, []);
+  assertEquals(unobserved.splice(0).map(({ addr, reason }) => [addr.id, reason]), [["/p/c", "failed"]]);
   addrs.get("d")!.doSend(act(boom));
   await stage.clock.settle();
   assertEquals(unobserved.map(({ addr, reason }) => [addr.id, reason]), [["/p", "failed"]]);
@@ -247,66 +244,27 @@ Deno.test("onUnobservedFailure gets reason and error, and skips normal stops and
   assertEquals(unobserved.map(({ reason }) => reason), ["failed", "restart-limit", "escalated"]);
 });
 
-Deno.test("a child's failure counts as observed only if its parent has a terminated hook", async () => {
-  class Deaf extends Actor<Do> {
-    do({ run }: Do, ctx: Context<Do>): unknown {
-      return run(ctx, new Scripted());
-    }
-  }
-  await using stage = new Stage();
-  const { clock, system, unobserved } = stage;
-  const parent = system.spawn(() => new Deaf());
-  const spawn = async (strategy = SupervisorStrategy.stop) =>
-    await parent.send(act((ctx) => ctx.spawnChild(() => new Scripted(), { name: "c", strategy }))) as Addr<Do>;
-  const told = async () => {
-    await clock.settle();
-    return unobserved.splice(0).map(({ addr, reason, error }) => `${addr.id} ${reason} ${(error as Error).message}`);
-  };
-  (await spawn()).doSend(act(boom));
-  assertEquals(await told(), ["/Deaf-1/c failed boom"]);
-  (await spawn(SupervisorStrategy.restart(0, 1))).doSend(act(boom));
-  assertEquals(await told(), ["/Deaf-1/c restart-limit boom"]);
-  for (
-    const observe of [
-      (addr: Addr<Do>) => new TestProbe(system).watch(addr),
-      (addr: Addr<Do>) => addr.send(act(boom)).catch(() => "known"),
-    ]
-  ) {
-    const addr = await spawn();
-    await observe(addr);
-    addr.trySend(act(boom));
-    assertEquals(await told(), []);
-  }
-  // An actor that only asks for notices, and has no hook for them, hears of nothing.
-  const addr = await spawn();
-  await system.spawn(() => new Deaf()).send(act((ctx) => ctx.watch(addr)));
-  addr.doSend(act(boom));
-  assertEquals(await told(), ["/Deaf-1/c failed boom"]);
-  // The parent is handed the failure, and it is the end of the parent that is told.
-  (await spawn(SupervisorStrategy.escalate)).doSend(act(boom));
-  assertEquals(await told(), ["/Deaf-1 failed boom"]);
-});
-
-Deno.test("a child's failure is reported as unobserved if its parent is stopping, unless the parent drains", async () => {
-  for (const drain of [false, true]) {
+Deno.test("a child's failure is reported once, whether its parent gets the notice, drains or stops", async () => {
+  for (const how of ["runs", "drains", "stops"] as const) {
     await using stage = new Stage();
     const addrs = new Map<string, Addr<Do>>();
-    const log: string[] = [];
+    const heard: string[] = [];
     const parent = await stage.spawn("p", {
       ...parentOf([], addrs, { c: {} }),
-      terminated: ({ addr: { id } }) => void log.push(id),
+      terminated: ({ addr: { id } }) => void heard.push(id),
     });
     parent.doSend(act((ctx) => new Promise((done) => void stage.clock.schedule(10, () => done(ctx)))));
     await stage.clock.settle();
-    const stopped = stage.system.stop(parent, { drain });
+    const stopped = how === "runs" ? undefined : stage.system.stop(parent, { drain: how === "drains" });
     addrs.get("c")!.doSend(act(boom));
     await stage.clock.advance(20);
     await stopped;
-    assertEquals([log, stage.unobserved.map(({ addr }) => addr.id)], drain ? [["/p/c"], []] : [[], ["/p/c"]]);
+    const reported = stage.unobserved.map(({ addr }) => addr.id);
+    assertEquals({ heard, reported }, { heard: how === "stops" ? [] : ["/p/c"], reported: ["/p/c"] }, how);
   }
 });
 
-Deno.test("a watcher in restart backoff counts as observing a failure, and is notified after the restart", async () => {
+Deno.test("a watcher in restart backoff is notified of a failure after the restart", async () => {
   await using stage = new Stage();
   const heard: string[] = [];
   const target = await stage.spawn("target");
@@ -316,37 +274,9 @@ Deno.test("a watcher in restart backoff counts as observing a failure, and is no
   await assertRejects(() => watcher.send(act(boom)));
   target.doSend(act(boom));
   await stage.clock.settle();
-  assertEquals([heard, stage.unobserved], [[], []]);
+  assertEquals(heard, []);
   await stage.clock.advance(100);
-  assertEquals([heard, stage.unobserved], [["failed"], []]);
-});
-
-Deno.test("a failure is reported as unobserved if a stop, restart or unwatch() discards its queued notice", async () => {
-  const target = () => new Scripted();
-  for (const how of ["stop", "restart", "unwatch", "handled"] as const) {
-    await using stage = new Stage();
-    const heard: string[] = [];
-    const gate = Promise.withResolvers<void>();
-    const strategy = SupervisorStrategy.restart(1, 1_000);
-    const script = { terminated: ({ reason }: Terminated) => void heard.push(reason) };
-    const parent = await stage.spawn("p", script, { strategy });
-    const child = await parent.send(act((ctx) => ctx.spawnChild(target, { name: "c" }))) as Addr<Do>;
-    parent.doSend(act(async (ctx) => {
-      await gate.promise;
-      if (how === "restart") boom();
-      if (how === "unwatch") ctx.unwatch(child);
-      if (how === "stop") ctx.stop();
-    }));
-    child.doSend(act(boom));
-    await stage.clock.settle();
-    assertEquals([heard, stage.unobserved], [[], []]);
-    gate.resolve();
-    await stage.clock.settle();
-    const told = stage.unobserved.filter(({ isFatal }) => isFatal !== false).map(({ addr, reason }) =>
-      `${addr.id} ${reason}`
-    );
-    assertEquals([heard, told], how === "handled" ? [["failed"], []] : [[], ["/p/c failed"]], how);
-  }
+  assertEquals(heard, ["failed"]);
 });
 
 Deno.test("a child that fails while its parent stops is reported as an unobserved failure", async () => {
