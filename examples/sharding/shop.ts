@@ -5,7 +5,7 @@
  * @module
  */
 
-import { type ContextOf, type MessagesOf, MethodActor, Rejection, SupervisorStrategy } from "@cinema/cinema";
+import { type ContextOf, type MessagesOf, MethodActor, Rejection } from "@cinema/cinema";
 import { type Entities, type Entity, entity } from "@cinema/cinema/keyed";
 
 const ITEMS_MAX = 1_000;
@@ -90,16 +90,12 @@ export const OFFER_KEY = "special";
 
 /** Makes the node with the id `node` a host of both kinds, so that it gets its share of their keys. */
 export function hostShop(entities: Entities, node: string): void {
-  // By default, an error in a handler would end the actor, and its state with it.
-  const strategy = SupervisorStrategy.resume;
   entities.hostInMemory(Carts, (_user, items?: string[]) => new Cart(node, items), {
     handover: Cart.handover,
     idleTimeout: 3_600_000,
-    strategy,
   });
   entities.hostInMemory(Offers, (_key, state?: OfferState) => new Offer(node, state), {
     handover: Offer.handover,
     always: [OFFER_KEY],
-    strategy,
   });
 }

@@ -160,7 +160,7 @@ const ESCALATE_AT_LIMIT: Directive = { kind: "stop", reason: "restart-limit", es
  * ```
  */
 export class SupervisorStrategy {
-  /** Stops the actor with reason `"failed"`, and notifies its parent and its watchers. This is the default. */
+  /** Stops the actor with reason `"failed"`, and notifies its parent and its watchers. The default of `spawn`. */
   static readonly stop: SupervisorStrategy = new SupervisorStrategy(() => STOP);
   /**
    * The actor ends with reason `"escalated"`, and its parent fails with the same error, to which the parent's own

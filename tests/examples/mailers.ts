@@ -15,7 +15,10 @@ export const JOB_MS = 2_500;
 /** Replaces a text of the recipe. */
 export type Edit = readonly [text: string, replacement: string];
 
-export const WITHOUT_STRATEGY: Edit = ["strategy: SupervisorStrategy.resume,", ""];
+/** Gives the singleton a strategy other than the default. */
+export function withStrategy(strategy: string): Edit {
+  return ["always:", `strategy: SupervisorStrategy.${strategy}, always:`];
+}
 
 /** Compiles the part of the recipe that follows its setup. The function takes the names that this part uses. */
 export async function compile(...edits: readonly Edit[]): Promise<(scope: object) => void> {

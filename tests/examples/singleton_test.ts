@@ -4,11 +4,12 @@
 import { assertEquals, assertLess } from "@std/assert";
 import { sampleOf } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
-import { compile, type Edit, HOSTS, JOB_MS, Mailers, WITHOUT_STRATEGY } from "./mailers.ts";
+import { compile, type Edit, HOSTS, JOB_MS, Mailers, withStrategy } from "./mailers.ts";
 
 needs("read");
 
-const WITH_RESTARTS: Edit = ["SupervisorStrategy.resume", "SupervisorStrategy.restart(10, 60_000)"];
+const WITH_STOP = withStrategy("stop");
+const WITH_RESTARTS = withStrategy("restart(10, 60_000)");
 
 /** Plays a story with several seeds, and returns how many mails were sent twice. */
 async function doubledIn(
@@ -96,7 +97,7 @@ const FAULTS: Record<string, () => Promise<void>> = {
   "hangs": () => new Promise(() => {}),
 };
 for (const [does, fault] of Object.entries(FAULTS)) {
-  for (const [actor, edits] of Object.entries({ resumes: [], ends: [WITHOUT_STRATEGY], restarts: [WITH_RESTARTS] })) {
+  for (const [actor, edits] of Object.entries({ resumes: [], ends: [WITH_STOP], restarts: [WITH_RESTARTS] })) {
     Deno.test(`the singleton continues after a job that ${does}, if its actor then ${actor}`, async () => {
       using mailers = new Mailers(await compile(...edits), 1);
       await startAll(mailers, 1);

@@ -2,11 +2,11 @@
 
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { needs } from "../../support/permissions.ts";
-import { compile, type Edit, HOSTS, Mailers, WITHOUT_STRATEGY } from "../mailers.ts";
+import { compile, type Edit, HOSTS, Mailers, withStrategy } from "../mailers.ts";
 
 needs("read");
 
-Deno.test("the singleton keeps its pace if one job in twenty throws, unlike one without its strategy", async () => {
+Deno.test("the singleton keeps its pace if one job in twenty throws, unlike one that stops", async () => {
   const seconds = 600;
   async function mailsSent(...edits: readonly Edit[]): Promise<number> {
     using mailers = new Mailers(await compile(...edits), 1);
@@ -19,7 +19,7 @@ Deno.test("the singleton keeps its pace if one job in twenty throws, unlike one 
     return mailers.sent.length;
   }
   assertGreater(await mailsSent(), 0.9 * seconds);
-  assertLess(await mailsSent(WITHOUT_STRATEGY), 0.5 * seconds);
+  assertLess(await mailsSent(withStrategy("stop")), 0.5 * seconds);
 });
 
 Deno.test("the singleton's long jobs do not overlap in a move if its timeouts are three times as long", async () => {

@@ -106,7 +106,8 @@ export class Desks implements Workload {
 
   opened(entities: Entities, run: Run): void {
     const { restartsKeys } = this.#setup;
-    const options = { always: ["singleton"], idleTimeout: 2_000, ...restartsKeys && { strategy: RESTART } };
+    const strategy = restartsKeys ? RESTART : SupervisorStrategy.stop;
+    const options = { always: ["singleton"], idleTimeout: 2_000, strategy };
     for (const speed of ["quick", "slow"] as const) {
       const factory = (key: string) => new Desk(this.#ledger, run, `${speed}/${key}`);
       entities.hostInMemory(DESK_KINDS[speed], factory, { ...options, ...MAILBOXES[speed] });

@@ -29,6 +29,9 @@ interface Script extends InMemoryOptions<MessagesOf<Printer>> {
   readonly stopped?: Hook;
 }
 
+/** A failure ends the actor, so that its mailbox passes on. */
+const STOPS = { strategy: SupervisorStrategy.stop };
+
 /** One key, whose actors follow a script. */
 class Office implements AsyncDisposable {
   readonly system: VirtualSystem = new VirtualSystem({ onUnobservedFailure: () => {} });
@@ -44,7 +47,7 @@ class Office implements AsyncDisposable {
     const { started: _started, after: _after, afterEach: _each, stopped: _stopped, ...options } = script;
     office.script = script;
     office.entities = await Entities.open(office.system);
-    office.entities.hostInMemory(Printers, () => new Printer(office), options);
+    office.entities.hostInMemory(Printers, () => new Printer(office), { ...STOPS, ...options });
     office.printer = office.entities.at(Printers, "hall");
     return office;
   }
@@ -258,7 +261,7 @@ test("a close handles the messages behind a failure, and those of an actor in it
 
 testBoth("the tells behind a failure in a move are handled before later ones", async (fleet) => {
   const handled = () => fleet.lives.flatMap(({ items }) => items);
-  const old = await fleet.start("old", {});
+  const old = await fleet.start("old", STOPS);
   const web = await fleet.start("web");
   const list = tell(web.entities.at(Lists, "a"));
   await fleet.sim.run(Promise.all([list.add({ item: "1", ms: 3_000 }), list.fail(), list.add({ item: "2", ms: 500 })]));
@@ -271,7 +274,7 @@ testBoth("the tells behind a failure in a move are handled before later ones", a
 });
 
 testBoth("the asks behind a failure in a move are handled before later ones", async (fleet) => {
-  const old = await fleet.start("old", {});
+  const old = await fleet.start("old", STOPS);
   const list = ask((await fleet.start("web")).entities.at(Lists, "a"));
   const add = (item: string, ms: number) => list.add({ item, ms }, { timeout: 20_000 });
   const calls = [add("1", 5_000), list.fail({}, { timeout: 20_000 }).catch(ignore("It fails on purpose")), add("2", 0)];
@@ -286,7 +289,11 @@ testBoth("the asks behind a failure in a move are handled before later ones", as
 for (const sender of ["old", "new", "web"] as const) {
   /** Queues a slow ask, two failures and `behind` on the old node, and moves the key. Then sends `later`. */
   const moveAfterFailures = async (fleet: Fleet, behind: readonly (typeof ask | typeof tell)[], later = false) => {
-    const members = { old: await fleet.start("old", {}), new: await fleet.start("new"), web: await fleet.start("web") };
+    const members = {
+      old: await fleet.start("old", STOPS),
+      new: await fleet.start("new"),
+      web: await fleet.start("web"),
+    };
     const list = members[sender].entities.at(Lists, "a");
     const options = { timeout: 20_000 };
     const calls = Promise.allSettled([
@@ -342,7 +349,7 @@ testBoth("an ask that times out behind tells whose actor cannot start names that
 });
 
 testBoth("local asks that wait for room when their key moves are handled in order", async (fleet) => {
-  const old = await fleet.start("old", { capacity: 2 });
+  const old = await fleet.start("old", { ...STOPS, capacity: 2 });
   const list = old.entities.at(Lists, "a");
   const items = range(0, 12).map(String);
   const calls = items.map((item, n) => (n % 3 === 2 ? tell : ask)(list).add({ item, ms: 400 }, { timeout: 20_000 }));

@@ -1,7 +1,7 @@
 // Actors by key while their node's lease is in doubt.
 
 import { assert, assertEquals } from "@std/assert";
-import { ask, type ContextOf, MethodActor, tell } from "../../../../mod.ts";
+import { ask, type ContextOf, MethodActor, SupervisorStrategy, tell } from "../../../../mod.ts";
 import { type Entities, entity } from "../../../../src/durable/mod.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../../sharding/nodes.ts";
@@ -51,7 +51,10 @@ interface Replica {
 async function start(nodes: Nodes, id: string): Promise<Replica> {
   const activity: Activity = { starts: 0, ticks: 0, stops: 0 };
   const entities = await nodes.start(id, (entities) => {
-    entities.hostInMemory(Counters, () => new Counter(activity), { idleTimeout: 30_000 });
+    entities.hostInMemory(Counters, () => new Counter(activity), {
+      idleTimeout: 30_000,
+      strategy: SupervisorStrategy.stop,
+    });
   });
   await nodes.clock.advance(2_000);
   return { entities, activity };

@@ -51,6 +51,25 @@ Deno.test("an in-memory actor starts on its first message and loses its state af
   assertEquals(await entities.at(Sums, "a").send(add(1)), "a: 1");
 });
 
+Deno.test("by default, an in-memory actor resumes after a handler's error, but not after a failed start", async () => {
+  await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system);
+  let starts = 0;
+  class Picky extends Sum {
+    override started(): void {
+      if (++starts === 1) throw new Error("The database is down");
+    }
+    override add(message: Add): string {
+      if (message.n === 20) throw new Error("It breaks");
+      return super.add(message);
+    }
+  }
+  entities.hostInMemory(Sums, (key) => new Picky(key));
+  const replies = Promise.all([1, 20, 300].map((n) => entities.at(Sums, "a").send(add(n)).catch(({ name }) => name)));
+  await system.clock.advance(1_000);
+  assertEquals({ replies: await replies, starts }, { replies: ["a: 1", "ActorFailedError", "a: 301"], starts: 2 });
+});
+
 Deno.test("an actor listed in `always` starts without a message and restarts after a failure", async () => {
   await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
   await using entities = await Entities.open(system);
@@ -69,7 +88,11 @@ Deno.test("an actor listed in `always` starts without a message and restarts aft
       return `${polls.push(this.#key)}`;
     }
   }
-  entities.hostInMemory(Sums, (key) => new Poller(key), { always: ["mail"], idleTimeout: 1_000 });
+  entities.hostInMemory(Sums, (key) => new Poller(key), {
+    always: ["mail"],
+    idleTimeout: 1_000,
+    strategy: SupervisorStrategy.stop,
+  });
   await system.clock.advance(35_000);
   assertEquals(polls, ["mail", "mail", "mail"]);
   await assertRejects(() => entities.at(Sums, "mail").send(add(1)));
@@ -109,7 +132,6 @@ Deno.test("an ordinary actor gets the fields of a message that has an idempotenc
 });
 
 const Senders = entity<Add>("sender");
-const RESUMES = { strategy: SupervisorStrategy.resume };
 
 /** Stores the tells 1 to `n` for a sum. */
 class Sender extends DurableActor<Add, object> {
@@ -143,7 +165,7 @@ Deno.test("in one process, a stored tell reaches an in-memory actor, and is dele
     await using entities = await Entities.open(system, { store });
     entities.host(Senders, () => new Sender({}));
     await entities.at(Senders, "a").send(add(n));
-    entities.hostInMemory(Sums, () => new Listener(heard), RESUMES);
+    entities.hostInMemory(Sums, () => new Listener(heard));
     await system.clock.advance(60_000);
   }
   assertEquals(heard, [1, 2, 3, 3]);
@@ -152,7 +174,7 @@ Deno.test("in one process, a stored tell reaches an in-memory actor, and is dele
 Deno.test("a stored tell that an in-memory actor of another node has handled does not come again", async () => {
   await using nodes = new Nodes();
   const heard: number[] = [];
-  await nodes.start("receiver", (entities) => entities.hostInMemory(Sums, () => new Listener(heard), RESUMES));
+  await nodes.start("receiver", (entities) => entities.hostInMemory(Sums, () => new Listener(heard)));
   for (const n of [3, 0]) {
     const sender = await nodes.start(`sender ${n}`, (entities) => entities.host(Senders, () => new Sender({})));
     await nodes.run(sender.at(Senders, "a").send(add(n)));
@@ -178,7 +200,7 @@ const Totals = entity<Add>("total");
 Deno.test('the "not-delivered" of a handler\'s own ask is passed on to a query, but not to an ask', async () => {
   await using system = new VirtualSystem();
   await using entities = await Entities.open(system);
-  entities.hostInMemory(Sums, () => new Forwarder(entities), RESUMES);
+  entities.hostInMemory(Sums, () => new Forwarder(entities));
   const { cause } = await assertRejects(() => entities.at(Sums, "a").send(add(1)), ActorFailedError);
   assertInstanceOf(cause, MailboxClosedError);
   await assertRejects(() => feedsOf(entities).query(Sums, "a", add(1)), MailboxClosedError);
@@ -188,7 +210,7 @@ Deno.test("a stored tell keeps its tries while the ask of its in-memory handler 
   using _ = recordLog();
   await using system = new VirtualSystem();
   await using entities = await Entities.open(system, { store: new AuditedStore() });
-  entities.hostInMemory(Sums, () => new Forwarder(entities), RESUMES);
+  entities.hostInMemory(Sums, () => new Forwarder(entities));
   entities.host(Senders, () => new Sender({}));
   await entities.at(Senders, "a").send(add(2));
   await system.clock.advance(30_000);

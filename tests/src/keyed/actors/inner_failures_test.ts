@@ -10,7 +10,6 @@ import {
   MailboxClosedError,
   MethodActor,
   replyStream,
-  SupervisorStrategy,
 } from "../../../../mod.ts";
 import {
   type DurableContextOf,
@@ -25,8 +24,6 @@ import { recordLog } from "../../../support/recorded_log.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { collect, Site } from "../../web/site.ts";
 import { Nodes } from "../../sharding/nodes.ts";
-
-const RESUMES = { strategy: SupervisorStrategy.resume };
 
 /** Runs a function for each message. */
 class Clerk extends MethodActor {
@@ -90,7 +87,7 @@ function hostShop(entities: Entities, act: (n: number) => Promise<unknown>): voi
 test("a caller on any node finds the undelivered inner ask in the cause of its error, and can retry", async () => {
   await using nodes = new Nodes(null);
   const clerk = (): Clerk => new Clerk((n) => n === 1 ? askEnded() : Promise.resolve("filed"));
-  const host = await nodes.start("host", (entities) => entities.hostInMemory(Clerks, clerk, RESUMES));
+  const host = await nodes.start("host", (entities) => entities.hostInMemory(Clerks, clerk));
   for (const from of [host, await nodes.start("caller", () => {})]) {
     const ada = ask(from.at(Clerks, "ada"));
     const { cause } = await nodes.run(assertRejects(() => ada.file({ n: 1 }), ActorFailedError));
@@ -136,7 +133,7 @@ for (const place of ["the gateway's node", "another node"]) {
     await using site = new Site();
     let isDown = true;
     const clerk = (): Clerk => new Clerk(() => isDown ? askEnded() : Promise.resolve("filed"));
-    const host = (entities: Entities): void => entities.hostInMemory(Clerks, clerk, RESUMES);
+    const host = (entities: Entities): void => entities.hostInMemory(Clerks, clerk);
     if (place === "another node") await site.nodes.start("host", host);
     await site.start("a", {
       kinds: ({ expose, accept }) => ({
@@ -178,7 +175,7 @@ for (const place of ["its own node", "another node"]) {
     let isDown = true;
     const Archives = entity<Clerk>("archive");
     const archive = (): Clerk => new Clerk(() => isDown ? askEnded() : Promise.resolve());
-    const hostArchives = (entities: Entities): void => entities.hostInMemory(Archives, archive, RESUMES);
+    const hostArchives = (entities: Entities): void => entities.hostInMemory(Archives, archive);
     if (place === "another node") await site.nodes.start("host", hostArchives);
     const filed: number[] = [];
     let shop!: Entities;

@@ -99,7 +99,7 @@ testWithStore("a key does not wait for a slow actor of its shard", async (fleet)
 
 for (const end of ["quit", "fail"] as const) {
   testWithoutStore(`after ${end}(), the next actor waits for the stopped hook`, async (fleet) => {
-    const host = await fleet.start("a", { stopMs: 2_000 });
+    const host = await fleet.start("a", { stopMs: 2_000, strategy: SupervisorStrategy.stop });
     await fleet.sim.run(Promise.allSettled([ask(host.entities.at(Lists, "a"))[end]()]));
     await fleet.sim.advance(10);
     await fleet.add(host, "x", ["a"]);
