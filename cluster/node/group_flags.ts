@@ -40,3 +40,8 @@ export function hasFlag(core: NodeStateMachine, actor: Location, flag: GroupFlag
 export function flagNameOf({ addedIn }: Location, flag: GroupFlag): string {
   return offerName(flag, `${addedIn}`);
 }
+
+/** Whether a name of the directory is a flag of this sort. */
+export function isFlagName(name: string, flag: GroupFlag): boolean {
+  return name.startsWith(offerName(flag, ""));
+}

@@ -6,7 +6,7 @@
 import type { Location } from "../directory/entry.ts";
 import { groupNameOf } from "../directory/groups.ts";
 import type { CoreEvent } from "./core.ts";
-import { flagNameOf, GROUP_FLAGS } from "./group_flags.ts";
+import { flagNameOf } from "./group_flags.ts";
 
 /** The versions of the groups that a pool has resolved. A group loses its version at any event that may affect it. */
 export class GroupVersions {
@@ -22,7 +22,8 @@ export class GroupVersions {
   /** Gives a group a version, unless it has one. An empty group gets none, because no event might ever remove it. */
   add(group: string, members: readonly Location[], version: number): void {
     if (members.length === 0 || this.#groups.has(group)) return;
-    const flags = members.flatMap((member) => GROUP_FLAGS.map((flag) => idOf(flagNameOf(member, flag), member)));
+    // An actor in a backoff stays a receiver, so that flag changes no group.
+    const flags = members.map((member) => idOf(flagNameOf(member, "stopping"), member));
     for (const flag of flags) this.#groupsByFlag.set(flag, group);
     this.#groups.set(group, { version, flags });
   }

@@ -68,6 +68,16 @@ Deno.test("a least-busy cluster pool skips local and remote workers with a pendi
   }
 });
 
+Deno.test("a keyed pool of a group's addresses keeps the keys of the others when one is left out", async () => {
+  await using cluster = new Cluster();
+  const { a, round } = await group(cluster);
+  const desks = new ClusterClient(a).remoteAddrs("desks", DeskProtocol);
+  const roundOf = (list: ActorRef<Note>[]) => round(60, () => poolOf(list, { routing: { key: ({ n }) => `${n}` } }));
+  const before = await roundOf([...desks]);
+  const after = await roundOf(desks.slice(1));
+  assertEquals(after.map((own) => own.filter((n) => !before[0]!.includes(n))), [[], before[1], before[2]]);
+});
+
 Deno.test("keyed pools on every node pick the same actor as a keyed address", async () => {
   await using cluster = new Cluster();
   const { a, b, round } = await group(cluster);

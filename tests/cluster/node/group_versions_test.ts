@@ -1,7 +1,7 @@
 // Which changes make the pool of a group resolve its members again.
 
 import { assertEquals, assertGreater, assertRejects } from "@std/assert";
-import { ActorSystem, ask, type ContextOf, MethodActor, tell } from "../../../mod.ts";
+import { ActorSystem, ask, type ContextOf, MethodActor, SupervisorStrategy, tell } from "../../../mod.ts";
 import { ANNOUNCED_NAMES_MAX } from "../../../cluster/directory/limits.ts";
 import { ClusterClient, ClusterNode, NoActorError } from "../../../cluster/mod.ts";
 import { engineOf } from "../../../cluster/node/cluster_node.ts";
@@ -14,6 +14,9 @@ import { recordLog } from "../../support/recorded_log.ts";
 class Worker extends MethodActor {
   who(_: object, ctx: ContextOf<Worker>): string {
     return ctx.id;
+  }
+  fail(): void {
+    throw new Error("A bad job");
   }
   hang(): Promise<void> {
     return new Promise(() => {});
@@ -74,6 +77,23 @@ test("a group's pool does not look at its members when other names come and go",
     await sim.advance(500);
     assertEquals({ reached: await reached(), lookups: lookups() }, { reached: ["/a1", "/b1", "/b2"], lookups: 0 });
   }
+});
+
+test("a group's pool skips a member in a backoff without looking at its members again", async () => {
+  using _log = recordLog();
+  const { sim, a, b, reached } = await startGroup();
+  const strategy = SupervisorStrategy.restart(1, 60_000, { backoff: 10_000 });
+  const flaky = b.system.spawn(() => new Worker(), { name: "b3", strategy });
+  b.node.register("workers", flaky, Working, { group: true });
+  await sim.advance(1_000);
+  await reached();
+  await reached();
+  const lookups = countLookups(a.node);
+  await tell(flaky).fail();
+  await sim.advance(2_000);
+  assertEquals(await reached(), ["/a1", "/b1", "/b2"]);
+  await sim.advance(10_000);
+  assertEquals({ reached: await reached(), lookups: lookups() }, { reached: ["/a1", "/b1", "/b2", "/b3"], lookups: 0 });
 });
 
 test("a group's pool notices a member that joins, is replaced or is stopping", async () => {

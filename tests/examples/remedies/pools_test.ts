@@ -24,15 +24,11 @@ class Worker extends MethodActor {
   async work(_: object, ctx: ContextOf<Worker>): Promise<void> {
     await ctx.sleep(ctx.id.endsWith("slow") ? 4_000 : 500);
   }
-  visit(_: { user: string }, ctx: ContextOf<Worker>): string {
-    return ctx.id;
-  }
 }
 const Working = protocol(Worker, ["work"]);
 const LEAST_BUSY = { routing: "least-busy" } as const;
 
 type Workers = ActorRef<Extract<MessagesOf<Worker>, { type: "work" }>>;
-type Visit = Extract<MessagesOf<Worker>, { type: "visit" }>;
 
 function spawnWorkers(system: ActorSystem, length: number): AddrOf<Worker>[] {
   return Array.from({ length }, () => system.spawn(() => new Worker()));
@@ -120,33 +116,4 @@ test("a least-busy pool avoids a slow actor by key if an ordinary actor forwards
   const fronts = keyed.map((worker) => entities.system.spawn(() => new Front(worker)));
   assertEquals(await failedJobs(sim, pool(fronts, LEAST_BUSY), 300), 0);
   assertGreater(await failedJobs(sim, pool(keyed, LEAST_BUSY), 300), 0);
-});
-
-function byUser(workers: ActorRef<Visit>[], prefix = ""): ActorRef<Visit> {
-  return pool(workers, { routing: { key: ({ user }) => prefix + user } });
-}
-
-/** Returns the id of the worker that serves each of 200 users. */
-function ownersIn(workers: ActorRef<Visit>): Promise<string[]> {
-  return Promise.all(Array.from({ length: 200 }, (_, n) => ask(workers).visit({ user: `user-${n}` })));
-}
-
-test("the keys of other workers stay if a replacement takes the index of its predecessor", async () => {
-  await using system = new ActorSystem({ askTimeout: Infinity });
-  const workers = spawnWorkers(system, 4);
-  const replacement = system.spawn(() => new Worker());
-  const before = await ownersIn(byUser(workers));
-  const movesIn = async (list: ActorRef<Visit>[]) =>
-    (await ownersIn(byUser(list))).filter((id, n) => id !== before[n] && before[n] !== workers[0]!.id).length;
-  assertGreater(await movesIn([...workers.slice(1), replacement]), 0);
-  assertEquals(await movesIn(workers.with(0, replacement)), 0);
-});
-
-test("nested pools that route by key use all workers if the inner key has a prefix", async () => {
-  await using system = new ActorSystem({ askTimeout: Infinity });
-  const usedWith = async (prefix: string) => {
-    const inner = Array.from({ length: 4 }, () => byUser(spawnWorkers(system, 4), prefix));
-    return new Set(await ownersIn(byUser(inner))).size;
-  };
-  assertEquals({ same: await usedWith(""), prefixed: await usedWith("worker/") }, { same: 4, prefixed: 16 });
 });

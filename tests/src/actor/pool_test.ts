@@ -1,9 +1,14 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import {
+  type ActorRef,
   ActorSystem,
+  ask,
+  type ContextOf,
   MailboxClosedError,
   MailboxFullError,
   MessageRefusedError,
+  type MessagesOf,
+  MethodActor,
   pool,
   Rejection,
   SupervisorStrategy,
@@ -79,6 +84,35 @@ Deno.test("a keyed pool keeps each key on one worker, and moves only the keys of
   await o.system.stop(o.desks[0]!);
   const kept = (await round()).map((own) => own.filter((n) => !first[0]!.includes(n)));
   assertEquals(kept, [[], first[1], first[2]]);
+});
+
+class Visits extends MethodActor {
+  visit(_: { user: string }, ctx: ContextOf<Visits>): string {
+    return ctx.id;
+  }
+}
+type VisitsRef = ActorRef<MessagesOf<Visits>>;
+const byUser = (workers: VisitsRef[]): VisitsRef => pool(workers, { routing: { key: ({ user }) => user } });
+const ownersIn = (workers: VisitsRef[]) =>
+  Promise.all(Array.from({ length: 200 }, (_, n) => ask(byUser(workers)).visit({ user: `user-${n}` })));
+
+Deno.test("a new keyed pool moves only the keys of a removed worker, and a namesake takes exactly those", async () => {
+  await using system = new ActorSystem();
+  const first = system.spawn(() => new Visits(), { name: "first" });
+  const others = [1, 2, 3].map(() => system.spawn(() => new Visits()));
+  const before = await ownersIn([first, ...others]);
+  await system.stop(first);
+  const after = await ownersIn(others.toReversed());
+  assertEquals(new Set(before.filter((id, n) => id !== after[n])), new Set(["/first"]));
+  assertEquals(await ownersIn([...others, system.spawn(() => new Visits(), { name: "first" })]), before);
+});
+
+Deno.test("nested keyed pools use all workers, and so does a keyed pool of addresses with one id", async () => {
+  await using system = new ActorSystem();
+  const spawnFour = () => [1, 2, 3, 4].map(() => system.spawn(() => new Visits()));
+  const nested = await ownersIn([1, 2, 3, 4].map(() => byUser(spawnFour())));
+  const alike = await ownersIn(spawnFour().map((worker) => Object.assign(pool([worker]), { id: "same" })));
+  assertEquals({ nested: new Set(nested).size, alike: new Set(alike).size }, { nested: 16, alike: 4 });
 });
 
 Deno.test("a keyed pool refuses a message without a key, and dead-letters such a tell", async () => {

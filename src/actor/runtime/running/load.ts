@@ -26,6 +26,12 @@ export interface Loaded {
    * @ignore
    */
   readonly "~identity"?: object | null;
+  /**
+   * Tells the members of a group apart, whose addresses all have the same id.
+   *
+   * @ignore
+   */
+  readonly "~member"?: string | undefined;
 }
 
 /** How many messages an actor has not finished, as far as its address knows. */
