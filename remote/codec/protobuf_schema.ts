@@ -13,6 +13,9 @@ type MessageReader = (message: unknown, ...rest: unknown[]) => unknown;
 export interface ReflectedNamespace {
   /** The parts inside it. An enum has none. */
   readonly nestedArray?: readonly ReflectedNamespace[];
+  readonly parent?: ReflectedNamespace | null;
+  /** protobufjs calls this method of a root for each part, also a nested one or a field, that joins the schema. */
+  _handleAdd?: (part: ReflectedNamespace) => void;
 }
 
 /** A message type. */
@@ -21,10 +24,13 @@ export interface ReflectedType extends ReflectedNamespace {
   readonly root: ReflectedNamespace;
   readonly name: string;
   readonly fullName: string;
+  readonly fields: Readonly<Record<string, ReflectedField>>;
+  /** A cache of `fields`, which is stale while a field is being added. */
   readonly fieldsArray: readonly ReflectedField[];
   /** The class of decoded messages, whose prototype has the defaults. */
   readonly ctor: { readonly prototype: Fields };
   encode: MessageReader;
+  decode: (...input: unknown[]) => Fields;
   toObject: MessageReader;
   verify: MessageReader;
   /** Generates the type's methods, and resolves the features of its fields and enums. */
@@ -62,4 +68,42 @@ export interface ReflectedField {
 /** Whether a codec or the type of a field is a message type. */
 export function isReflected(type: unknown): type is ReflectedType {
   return Array.isArray((type as Partial<ReflectedType> | null | undefined)?.fieldsArray);
+}
+
+/**
+ * Returns a function that wraps the methods of a schema's types, including the types that join it later. `wrap` is
+ * called for each type with a field that `needsWrap`, and again whenever protobufjs generates its methods.
+ */
+export function schemaWrapper(
+  needsWrap: (field: ReflectedField) => boolean,
+  wrap: (type: ReflectedType) => void,
+): (root: ReflectedNamespace) => void {
+  const roots = new WeakSet<ReflectedNamespace>();
+  const types = new WeakSet<ReflectedType>();
+  const wrapType = (type: unknown): void => {
+    if (!isReflected(type) || types.has(type) || !Object.values(type.fields).some(needsWrap)) return;
+    types.add(type);
+    const { setup } = type;
+    type.setup = () => {
+      setup.call(type);
+      wrap(type);
+      return type;
+    };
+    wrap(type);
+  };
+  const wrapAll = (part: ReflectedNamespace): void => {
+    part.nestedArray?.forEach(wrapAll);
+    wrapType(part);
+  };
+  return (root) => {
+    if (roots.has(root)) return;
+    roots.add(root);
+    wrapAll(root);
+    const handleAdd = root._handleAdd;
+    if (handleAdd === undefined) return;
+    root._handleAdd = (part) => {
+      handleAdd.call(root, part);
+      wrapType(isReflected(part) ? part : part.parent);
+    };
+  };
 }
