@@ -8,8 +8,8 @@ import {
   Entities,
   entity,
   type SqliteStore,
-  type StrictContext,
   workflow,
+  type WorkflowContext,
 } from "../../src/durable/mod.ts";
 import { needs } from "../support/permissions.ts";
 
@@ -47,7 +47,7 @@ Deno.test("after a restore, a payout is made twice, unless its step returns what
     provider.set(idempotencyKey, sale);
     return `receipt for ${sale}`;
   }
-  const Payouts = workflow("payout", async (sale: string, { receive, step }: StrictContext<string, Approve>) => {
+  const Payouts = workflow("payout", async (sale: string, { receive, step }: WorkflowContext<string, Approve>) => {
     await receive("approve");
     return await step("pay", ({ idempotencyKey }) => receipts.get(sale) ?? pay(sale, idempotencyKey));
   });

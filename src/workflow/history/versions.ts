@@ -30,12 +30,10 @@ export class Versions {
   /** See `WorkflowOptions.strict`. */
   readonly strict: true | undefined;
   readonly #codeByVersion: Map<string, AnyCode> = new Map();
-  /** How many versions have no name of their own. */
-  readonly #unnamedCount: number;
 
   /** @throws {TypeError} If the options contradict each other, or some code is not a function. */
   constructor(kind: string, code: AnyCode, options: WorkflowOptions<unknown, unknown, AnyMessage>) {
-    const { version, older = [], strict } = options;
+    const { version, older = {}, strict } = options;
     if (strict !== undefined && strict !== true) {
       throw new TypeError(`Cannot host "${kind}" with strict: ${strict}: remove it, and put clean-up into shield()`);
     }
@@ -43,8 +41,10 @@ export class Versions {
       throw new TypeError(`Cannot host "${kind}" without its code: pass a function to workflow() or to host()`);
     }
     this.strict = strict;
-    const list = Array.isArray(older) ? older.toReversed() : undefined;
-    if (version === undefined && list === undefined) {
+    if (Array.isArray(older)) {
+      throw new TypeError(`Cannot host "${kind}": older must name its versions, as in { "0": first, "1": second }`);
+    }
+    if (version === undefined && Object.keys(older).length > 0) {
       throw new TypeError(`Cannot host "${kind}": older has named versions, so name the current one with version`);
     }
     if (version !== undefined && (typeof version !== "string" || version === "")) {
@@ -52,8 +52,8 @@ export class Versions {
         `Cannot host "${kind}": version must be a non-empty string, but is ${JSON.stringify(version)}`,
       );
     }
-    const current = checkKey(version ?? `${list!.length}`);
-    for (const [name, one] of [...Object.entries(list ?? older).filter(([, one]) => one), [current, code] as const]) {
+    const current = checkKey(version ?? "0");
+    for (const [name, one] of [...Object.entries(older).filter(([, one]) => one), [current, code] as const]) {
       if (typeof one !== "function") {
         const remedy = typeof Object(one).code === "function"
           ? ": pass the code of that workflow, as in Earlier.code"
@@ -70,7 +70,6 @@ export class Versions {
     const keepsNames = all.length === 1 || all.includes(0) || all.length > this.#codeByVersion.size;
     this.rank = rankOf(all);
     this.mayLoseRank = !keepsNames && all.some((one) => typeof one === "string");
-    this.#unnamedCount = version === undefined ? list!.length + 1 : 0;
   }
 
   /** Whether this process has the code of this version. */
@@ -86,16 +85,6 @@ export class Versions {
       `it runs version "${version}", but this process has only ${this}: add that version to older, ` +
         "or call retry({ version }) or terminate()",
     );
-  }
-
-  /**
-   * Returns the other versions whose code may match a history that has stored `version`. Unnamed versions are numbered
-   * by the length of the list `older`. So if code was deployed before its predecessor was added to that list, its
-   * workflows have stored a lower number than that code has now.
-   */
-  alternativesTo(version: Version): number[] {
-    if (typeof version === "string") return [];
-    return Array.from({ length: this.#unnamedCount }, (_, n) => n).filter((n) => n > version && this.has(n));
   }
 
   /** Lists the version names for error messages. */

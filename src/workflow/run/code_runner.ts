@@ -11,7 +11,6 @@
  * @module
  */
 
-import { ignore } from "../../base/waiting/ignore.ts";
 import { LARGE_LENGTH } from "../../durable/limits.ts";
 import { PAGE_LENGTH } from "../../store/limits.ts";
 import type { WorkState } from "../history/history.ts";
@@ -219,11 +218,6 @@ export class CodeRunner {
         awaitTimeSlice: hostedWorkflow.awaitTimeSlice,
         storeTime: shard.now,
         onIllegalCall: (error) => this.#onIllegalCall(error),
-      },
-      (version) => {
-        const request = { type: "retry", version } as JournalMessage;
-        if (!this.#host.isBorrowed(this.#key)) shard.notify(entityIdOf(hostedWorkflow.name, this.#key), request);
-        else this.#host.sendToJournal(this.#key, request).catch(ignore("The next replay finds the version again"));
       },
     );
   }

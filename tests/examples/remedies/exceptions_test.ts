@@ -9,8 +9,8 @@ import {
   Entities,
   entity,
   type StepContext,
-  type StrictContext,
   workflow,
+  type WorkflowContext,
 } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/spi.ts";
 import { AuditedStore } from "../../support/audited.ts";
@@ -146,7 +146,7 @@ test("a cancel during a retry leaves an order refunded and shipped, unless the s
 
 test("a workflow's ask() waits until the workflow ends, unless it has a timeout", async () => {
   const releases = new Releases();
-  const Trials = workflow("trial", (_: void, { sleep }: StrictContext<void, { type: "extend" }>) => sleep(DAY));
+  const Trials = workflow("trial", (_: void, { sleep }: WorkflowContext<void, { type: "extend" }>) => sleep(DAY));
   await releases.deploy(async (entities) => {
     entities.host(Trials);
     const trial = entities.at(Trials, "ada");

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { Simulation } from "../../../src/testing/mod.ts";
 import { ActorSystem, ask, Rejection } from "../../../mod.ts";
-import { DurableMethodActor, Entities, entity, type StrictContext, workflow } from "../../../src/durable/mod.ts";
+import { DurableMethodActor, Entities, entity, workflow, type WorkflowContext } from "../../../src/durable/mod.ts";
 import { AuditedStore } from "../../support/audited.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
@@ -33,7 +33,7 @@ class Shop {
     };
   }
 
-  host(code: (context: StrictContext<void>) => Promise<void>, options?: { keep: number }): void {
+  host(code: (context: WorkflowContext<void>) => Promise<void>, options?: { keep: number }): void {
     this.entities.host(Orders, (_, context) => code(context), { strict: true, ...options });
   }
 

@@ -8,7 +8,7 @@
 
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { delay } from "@std/async";
-import { Entities, type StrictContext, workflow } from "@cinema/cinema/durable";
+import { Entities, workflow, type WorkflowContext } from "@cinema/cinema/durable";
 import { ReleasedProcess } from "../../rolling/released_process.ts";
 import { toLines } from "../../support/to_lines.ts";
 
@@ -37,7 +37,7 @@ interface Note {
 async function serve([replica, url, ledger, bound, version]: string[]): Promise<void> {
   const note = (what: Note["what"], step?: string) =>
     Deno.writeTextFileSync(ledger!, `${JSON.stringify({ what, replica, at: Date.now(), step })}\n`, { append: true });
-  const codeOf = (version: number) => async ({ ms }: Job, { key, step }: StrictContext<Job>) => {
+  const codeOf = (version: number) => async ({ ms }: Job, { key, step }: WorkflowContext<Job>) => {
     for (const [name, stepMs] of [["fetch", ms], ["store", QUICK_MS]] as const) {
       await step(`${name} ${version}`, async () => {
         note("begin", `${name} ${key}`);

@@ -4,7 +4,7 @@ import { ClusterNode } from "../../../cluster/mod.ts";
 import { Simulation } from "../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
 import { durableStoresOf } from "../../../src/entities/inspection/inspection.ts";
-import { Entities, type MemoryStore, type StrictContext, type Workflow, workflow } from "../../../src/durable/mod.ts";
+import { Entities, type MemoryStore, type Workflow, workflow, type WorkflowContext } from "../../../src/durable/mod.ts";
 import { assignShards } from "../../../src/sharding/placement/placement.ts";
 import { shardOf } from "../../../src/keyed/shard_of.ts";
 import { AuditedStore } from "../../support/audited.ts";
@@ -23,7 +23,7 @@ export interface Job {
 export const Jobs: Workflow<Job, void> = workflow<Job, void>("job");
 /** Options of `host`, and the code of the keys that begin with "special". */
 export type Options =
-  & { readonly special?: (job: Job, ctx: StrictContext<Job>) => Promise<unknown> }
+  & { readonly special?: (job: Job, ctx: WorkflowContext<Job>) => Promise<unknown> }
   & Record<string, unknown>;
 export const SHARDS = 64;
 export const upTo = (count: number): number[] => Array.from({ length: count }, (_, n) => n);

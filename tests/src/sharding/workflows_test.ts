@@ -57,7 +57,7 @@ Deno.test("a workflow that newer code has begun waits for a node with that code"
       await step("new", () => name);
       await sleep(5_000);
       return await step("newer", () => `${name}!`);
-    }, { older: [async (name, { step }) => await step("old", () => name)] });
+    }, { version: "1", older: { 0: async (name, { step }) => await step("old", () => name) } });
   const a = await nodes.start("a", newer);
   await nodes.run(a.at(Trips, "x").start("x"));
   const b = await nodes.start("b", old);

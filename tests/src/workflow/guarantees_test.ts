@@ -7,8 +7,8 @@ import {
   DurableMethodActor,
   Entities,
   entity,
-  type StrictContext,
   workflow,
+  type WorkflowContext,
 } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/spi.ts";
 import { AuditedStore, killEverywhere } from "../../support/audited.ts";
@@ -65,7 +65,7 @@ Deno.test("Through all tries of a step, its own `at` counts once and `entities.a
 
 for (const end of ["return", "rejection", "cancel", "terminate"] as const) {
   Deno.test(`A message that was accepted and not received is reported when the workflow ends (${end}).`, async () => {
-    const Orders = workflow("order", async (_: void, { sleep }: StrictContext<void, Message & { type: "paid" }>) => {
+    const Orders = workflow("order", async (_: void, { sleep }: WorkflowContext<void, Message & { type: "paid" }>) => {
       await sleep(1_000);
       if (end === "rejection") throw new Rejection("No");
     });

@@ -1,7 +1,7 @@
 // Queues and jobs through an observer: pauses, counts and failed runs.
 
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { type Entities, Rejection, type StrictContext, workflow } from "../../../../src/durable/mod.ts";
+import { type Entities, Rejection, workflow, type WorkflowContext } from "../../../../src/durable/mod.ts";
 import { needs } from "../../../support/permissions.ts";
 import { fails, json, ok, openShop, tempFolder, TOKEN, withEnv } from "../support.ts";
 
@@ -78,7 +78,7 @@ type Pin = { type: "pin"; value: string };
 async function hostHooks(entities: Entities): Promise<Disposable> {
   const posted = Promise.withResolvers<void>();
   const working = Promise.withResolvers<void>();
-  const Hooks = workflow("hook", async ({ url }: Hook, { step, sleep, receive }: StrictContext<Hook, Pin>) => {
+  const Hooks = workflow("hook", async ({ url }: Hook, { step, sleep, receive }: WorkflowContext<Hook, Pin>) => {
     if (url === "gone" && await receive("pin")) throw new Rejection("410");
     if (url === "later") await sleep(3_600_000);
     await step("post", () => {

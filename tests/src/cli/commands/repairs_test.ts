@@ -9,8 +9,8 @@ import {
   type Entities,
   entity,
   Rejection,
-  type StrictContext,
   workflow,
+  type WorkflowContext,
 } from "../../../../src/durable/mod.ts";
 import { until } from "../../../support/patience.ts";
 import { needs } from "../../../support/permissions.ts";
@@ -35,7 +35,7 @@ const HOUR = 3_600_000;
 /** Hosts parcels, which a release can rename a step of, and whose undo can be rejected. */
 function hostParcels(shop: Shop) {
   const state = { firstStep: "pack", rejectsUndo: false, undone: [] as string[] };
-  const Parcels = workflow("parcel", async (_: void, { key, step, receive }: StrictContext<void, { type: "go" }>) => {
+  const Parcels = workflow("parcel", async (_: void, { key, step, receive }: WorkflowContext<void, { type: "go" }>) => {
     await step(state.firstStep, () => {}, {
       async undo() {
         await new Promise((resolve) => setTimeout(resolve, 5));
@@ -209,7 +209,7 @@ Deno.test("--error finds text at the end of a long error, in a service and in a 
 Deno.test("wake ends a delay or a named sleep, and otherwise says what the workflow waits for", async () => {
   await using shop = await openShop();
   const [{ cinema }, entities] = [shop, shop.entities as Entities];
-  const Offers = workflow("offer", async (_: void, { sleep, receive }: StrictContext<void, { type: "paid" }>) => {
+  const Offers = workflow("offer", async (_: void, { sleep, receive }: WorkflowContext<void, { type: "paid" }>) => {
     await Promise.race([sleep(HOUR), receive("paid")]);
     await receive("paid");
   });

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertGreater, assertLess, assertMatch, fail } from "@std/assert";
 import { Rejection } from "../../../../mod.ts";
-import type { StrictContext } from "../../../../src/durable/mod.ts";
+import type { WorkflowContext } from "../../../../src/durable/mod.ts";
 import type { LoanMessage, Peers } from "../../../../src/sharding/protocol/peers.ts";
 import { assignShards } from "../../../../src/sharding/placement/placement.ts";
 import { ShardLoans } from "../../../../src/durable/work_stealing/shard_loans.ts";
@@ -67,7 +67,7 @@ for (const [turns, host] of [[1, "b"], [20, "a"]] as const) {
   Deno.test(`a conversation of ${turns} turns that waits briefly on the full worker a runs on ${host}`, async () => {
     const hosts: string[] = [];
     const on = (host: string) => ({
-      special: async (_: Job, { step, sleep }: StrictContext<Job>) => {
+      special: async (_: Job, { step, sleep }: WorkflowContext<Job>) => {
         for (const n of upTo(turns)) await step(`turn ${n}`, () => {});
         await sleep(61_000);
         await step("answer", () => void hosts.push(host));
@@ -161,7 +161,7 @@ for (const [how, options] of [["alone", {}], ["with a queue", { queue: { concurr
 }
 
 /** Jobs that wait for a retry of `flaky`, and may need something of this machine for it. */
-const TIED: Record<string, (flaky: () => Promise<void>, ctx: StrictContext<Job>, job: Job) => Promise<unknown>> = {
+const TIED: Record<string, (flaky: () => Promise<void>, ctx: WorkflowContext<Job>, job: Job) => Promise<unknown>> = {
   "a later step": async (flaky, { step }) => {
     await step("download", () => {});
     await step("convert", flaky);
@@ -183,7 +183,7 @@ for (const [what, tied] of Object.entries(TIED)) {
     const hosts: string[] = [];
     const on = (host: string) => ({
       steps: { backoff: () => 5_000 },
-      special: (job: Job, ctx: StrictContext<Job>) =>
+      special: (job: Job, ctx: WorkflowContext<Job>) =>
         tied(() => hosts.push(host) === 1 ? Promise.reject(new Error("Not yet")) : Promise.resolve(), ctx, job),
     });
     const sim = await Workers.with({ a: on("a"), b: on("b") });
@@ -232,7 +232,7 @@ Deno.test("no shard is lent to older code", async () => {
 Deno.test("a job that is incompatible with the borrowing worker's code returns to the worker that started it", async () => {
   using _ = recordLog();
   const release = (names: string[]) => ({
-    special: async (_: Job, { step, sleep }: StrictContext<Job>) => {
+    special: async (_: Job, { step, sleep }: WorkflowContext<Job>) => {
       for (const name of names) await step(name, () => {});
       // A shorter sleep would keep the shard in place.
       await sleep(61_000);
@@ -376,7 +376,7 @@ for (const how of ["rejected", "terminated"]) {
   Deno.test(`a worker whose last steps were all ${how} still borrows shards`, async () => {
     using _ = recordLog();
     const refuse = () => how === "rejected" ? Promise.reject(new Rejection("No")) : new Promise(() => {});
-    const special = (_: Job, { step }: StrictContext<Job>) => step("check", refuse);
+    const special = (_: Job, { step }: WorkflowContext<Job>) => step("check", refuse);
     const sim = await Workers.with({ a: { special }, b: { special } });
     for (const key of sim.keysOn("b", "special").slice(0, 3)) {
       await sim.begin([key], { ms: 0 });

@@ -1,7 +1,7 @@
 // A job that has finished a step keeps its worker through short waits. In virtual time.
 
 import { assertEquals } from "@std/assert";
-import type { StrictContext } from "../../../../src/durable/mod.ts";
+import type { WorkflowContext } from "../../../../src/durable/mod.ts";
 import { assignShards } from "../../../../src/sharding/placement/placement.ts";
 import { shardOf } from "../../../../src/keyed/shard_of.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
@@ -15,8 +15,8 @@ async function isLent(sim: Workers): Promise<boolean> {
   return sim.loans > 0;
 }
 
-const download = ({ step }: StrictContext<Job>) => step("download", () => {});
-const WAITS: Record<string, [isKept: boolean, code: (ctx: StrictContext<Job>) => Promise<unknown>]> = {
+const download = ({ step }: WorkflowContext<Job>) => step("download", () => {});
+const WAITS: Record<string, [isKept: boolean, code: (ctx: WorkflowContext<Job>) => Promise<unknown>]> = {
   "sleeps for a minute after a step": [true, (ctx) => download(ctx).then(() => ctx.sleep(60_000))],
   "waits for a message after a step": [true, (ctx) => download(ctx).then(() => ctx.receive("go" as never))],
   "sleeps for longer": [false, (ctx) => download(ctx).then(() => ctx.sleep(62_000))],
@@ -26,7 +26,7 @@ const WAITS: Record<string, [isKept: boolean, code: (ctx: StrictContext<Job>) =>
 };
 for (const [what, [isKept, code]] of Object.entries(WAITS)) {
   Deno.test(`a shard is ${isKept ? "not lent" : "lent"} if one of its jobs ${what}`, async () => {
-    const options = { special: (_: Job, ctx: StrictContext<Job>) => code(ctx) };
+    const options = { special: (_: Job, ctx: WorkflowContext<Job>) => code(ctx) };
     const sim = await Workers.with({ a: options, b: options });
     await sim.begin([sim.keysOn("a", "special")[1]!], { ms: 0 });
     await sim.advance(1_500);
@@ -35,7 +35,7 @@ for (const [what, [isKept, code]] of Object.entries(WAITS)) {
 }
 
 Deno.test("a job that is woken just within a minute keeps its worker while it waits for a permit", async () => {
-  const special = async (_: Job, ctx: StrictContext<Job>) => {
+  const special = async (_: Job, ctx: WorkflowContext<Job>) => {
     await download(ctx);
     await ctx.receive("go" as never);
     await ctx.step("upload", () => {});

@@ -2,7 +2,7 @@
 
 import { assertEquals, assertMatch } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../mod.ts";
-import { type Entities, type StrictContext, workflow } from "../../../../src/durable/mod.ts";
+import { type Entities, workflow, type WorkflowContext } from "../../../../src/durable/mod.ts";
 import type { ManualClock } from "../../../../src/testing/spi.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
@@ -22,7 +22,7 @@ interface Scene {
   /** The code of a deployment between the end of the original and the fork. */
   readonly newCode?: Scene["code"];
   /** What a parcel does before it is sent. */
-  readonly parcel?: (context: StrictContext<unknown, Note>) => unknown;
+  readonly parcel?: (context: WorkflowContext<unknown, Note>) => unknown;
   readonly rerun?: "wait" | undefined;
   /** Runs after the original has begun, and before it is terminated. */
   readonly before?: (entities: Entities, clock: ManualClock) => unknown;

@@ -86,13 +86,16 @@ test("changed code continues a compatible history and is held on an incompatible
   const store = new AuditedStore();
   await live(first, async (job) => void await job.start(1), { store });
   const second: Code = async (_, { step }) => await step("other", () => "by other code");
-  assertEquals(await live(second, (job) => job.result(), { store, options: { older: [first] } }), "shipped");
+  assertEquals(
+    await live(second, (job) => job.result(), { store, options: { version: "1", older: { 0: first } } }),
+    "shipped",
+  );
   assertEquals(
     await live(second, async (_, __, entities) => {
       const other = entities.at(Jobs, "b");
       await other.start(1);
       return await other.result();
-    }, { store, options: { older: [first] } }),
+    }, { store, options: { version: "1", older: { 0: first } } }),
     "by other code",
   );
 });

@@ -1,13 +1,13 @@
 // Which code of a workflow counts as newer in a cluster, as versions are added and removed. In virtual time.
 
 import { assert, assertEquals } from "@std/assert";
-import { type Entities, MemoryStore, type StrictContext, workflow } from "../../../../src/durable/mod.ts";
+import { type Entities, MemoryStore, workflow, type WorkflowContext } from "../../../../src/durable/mod.ts";
 import { Versions } from "../../../../src/workflow/history/versions.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../../sharding/nodes.ts";
 import { upTo } from "../../durable/workers.ts";
 
-const Checks = workflow("check", async (_: void, { sleep }: StrictContext<void>) => {
+const Checks = workflow("check", async (_: void, { sleep }: WorkflowContext<void>) => {
   for (;;) await sleep(10_000);
 });
 

@@ -6,8 +6,8 @@ import {
   DurableMethodActor,
   type Entities,
   entity,
-  type StrictContext,
   workflow,
+  type WorkflowContext,
 } from "../../../../src/durable/mod.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { needs } from "../../../support/permissions.ts";
@@ -69,7 +69,7 @@ Deno.test("the versioning recipe runs workflows from before and after an inserte
 
 /** Starts a workflow of version 0 that passes its input to `again`. Returns what deploys a recipe as version 1. */
 async function startOld(releases: Releases, input: object) {
-  const old = async (input: object, { sleep, again }: StrictContext<object>) => {
+  const old = async (input: object, { sleep, again }: WorkflowContext<object>) => {
     await sleep(HOUR);
     return await again(input);
   };

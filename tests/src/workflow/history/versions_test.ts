@@ -35,19 +35,6 @@ test("a workflow keeps its named version when older ones are removed", async () 
   }, { ...world, options: { version: "june", older: { may } } });
 });
 
-test("workflows find their code even if a version was deployed before its predecessor was listed in `older`", async () => {
-  const world = newWorld();
-  const [first, second] = [codeOf("first"), codeOf("second")];
-  await begin("first", first, world);
-  await begin("second", second, world);
-  await live(second, async (_, __, entities) => {
-    for (const key of ["first", "second"]) {
-      await at(entities, key).send(NOTE);
-      assertEquals(await at(entities, key).result(), key);
-    }
-  }, { ...world, options: { older: [first] } });
-});
-
 test("a workflow that matches no code version stays held through a cancel and a restart, until it is terminated", async () => {
   const world = newWorld();
   await begin("a", codeOf("first"), world);
@@ -67,6 +54,7 @@ test("host() throws for inconsistent version and older options", async () => {
   const host = (options: object) => live(code, () => Promise.resolve(), { options });
   await assertRejects(() => host({ older: { may: code } }), TypeError, "name the current one");
   await assertRejects(() => host({ version: "may", older: { may: code } }), TypeError, "also in older");
+  await assertRejects(() => host({ version: "1", older: [code] }), TypeError, "must name its versions");
   await assertRejects(() => host({ version: 2 }), TypeError, "non-empty string");
 });
 
@@ -109,25 +97,25 @@ test("a second cancel undoes a workflow that matches no code version, unless an 
   }
 });
 
-test("an undefined entry in `older` retires a version without renumbering the others", async () => {
+test("an undefined entry in `older` retires a version", async () => {
   const world = { store: new AuditedStore(), clock: new ManualClock() };
   const codeOf = (name: string): Code => async (_, { sleep, step }) => {
     await sleep(1_000);
     return await step(name, () => name);
   };
   const [first, second, third] = ["first", "second", "third"].map(codeOf);
-  const begin = (key: string, code: Code, older: Code[]) =>
+  const begin = (key: string, code: Code, version: string) =>
     live(code, async (_, clock, entities) => {
       await at(entities, key).start(1);
       await clock.advance(1);
-    }, { ...world, options: { older } });
-  await begin("a", first!, []);
-  await begin("b", second!, [first!]);
+    }, { ...world, options: { version } });
+  await begin("a", first!, "0");
+  await begin("b", second!, "1");
   await live(third!, async (_, clock, entities) => {
     await clock.advance(2_000);
     assertEquals(await at(entities, "b").result(), "second");
     const error = 'it runs version "0", but this process has only "1", "2": add that version to older, ' +
       "or call retry({ version }) or terminate()";
     assertEquals([...entities.held(Jobs)], [{ key: "a", error }]);
-  }, { ...world, options: { older: [second, undefined] } });
+  }, { ...world, options: { version: "2", older: { 0: undefined, 1: second } } });
 });

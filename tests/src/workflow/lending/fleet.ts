@@ -1,6 +1,6 @@
 // Simulated workers with a queue, whose steps record when and where they have run.
 
-import type { StrictContext, WorkflowRef } from "../../../../src/durable/mod.ts";
+import type { WorkflowContext, WorkflowRef } from "../../../../src/durable/mod.ts";
 import { shardOf } from "../../../../src/keyed/shard_of.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { type Job, Jobs, type Options, upTo, Workers } from "../../sharding/simulated_workers.ts";
@@ -22,7 +22,7 @@ export interface Tools {
   work(step: string, ms: number, signal?: AbortSignal): Promise<string>;
 }
 // deno-lint-ignore no-explicit-any
-export type Code = (ctx: StrictContext<Job, any>, tools: Tools, job: Job) => Promise<unknown>;
+export type Code = (ctx: WorkflowContext<Job, any>, tools: Tools, job: Job) => Promise<unknown>;
 
 const oneStep: Code = ({ step }, { work }, { ms }) => step("work", ({ signal }) => work("work", ms, signal));
 
