@@ -83,10 +83,8 @@ export class Relay {
     return Promise.resolve(reply).then((value) => ({ kind: "reply", value }));
   }
 
-  /** Replies `true`, because a node of 9f31d6999 warns of any other reply. */
-  #callListeners(notification: unknown): true {
+  #callListeners(notification: unknown): void {
     for (const listener of this.listeners) listener(notification);
-    return true;
   }
 
   async #send(

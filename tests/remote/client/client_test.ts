@@ -12,7 +12,6 @@ import {
 } from "../../../remote/mod.ts";
 import { checkClient } from "../../../remote/spi.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
-import { SeededRandom } from "../../../src/testing/seeded_random.ts";
 import { DeskProtocol, Office, roundTrip } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
@@ -329,20 +328,16 @@ Deno.test("remote asks that fail before being awaited do not crash the process, 
   assertEquals(failures, ["/careless: Rejection: The desk is shut"]);
 });
 
-Deno.test("reconnectDelayMs() backs off exponentially up to a cap, with jitter of up to half", () => {
-  const most = { next: () => 1, bytes: () => new Uint8Array(0) };
-  const least = { next: () => 0, bytes: () => new Uint8Array(0) };
-  assertEquals([0, 1, 2, 6, 7, 1_000].map((attempt) => reconnectDelayMs(attempt, most)), [
-    50,
-    100,
-    200,
-    3_200,
-    5_000,
-    5_000,
-  ]);
-  assertEquals([0, 1, 7].map((attempt) => reconnectDelayMs(attempt, least)), [25, 50, 2_500]);
-  const random = new SeededRandom(1);
-  assert(new Set(Array.from({ length: 20 }, () => reconnectDelayMs(3, random))).size > 15);
+Deno.test("reconnectDelayMs() grows with the earlier delays up to a cap, with jitter of up to half", () => {
+  const delaysWith = (draw: number) =>
+    [0, 50, 150, 3_150, 1e9].map((delayedMs) =>
+      reconnectDelayMs({ elapsedMs: delayedMs, delayedMs, outageTimeout: 0 }, {
+        next: () => draw,
+        bytes: () => new Uint8Array(0),
+      })
+    );
+  assertEquals(delaysWith(1), [50, 100, 200, 3_200, 5_000]);
+  assertEquals(delaysWith(0), [25, 50, 100, 1_600, 2_500]);
 });
 
 Deno.test("the error text of a tell lost in a disconnect matches its outcome", async () => {

@@ -2,7 +2,6 @@
 
 import { assertEquals, assertLess } from "@std/assert";
 import { ActorSystem, ask, MethodActor } from "../../../mod.ts";
-import { reconnectDelayMs } from "../../../remote/client/reconnect_backoff.ts";
 import { MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../../remote/mod.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { SeededRandom } from "../../../src/testing/seeded_random.ts";
@@ -16,7 +15,7 @@ class Greeter extends MethodActor {
 }
 const Greetings = protocol(Greeter, ["greet"]);
 
-/** Draws the longest delays, so that the regular attempts have known times. */
+/** Draws the longest delays, so that the attempts have known times. */
 const LONGEST = { next: () => 1, bytes: (length: number) => new SeededRandom(1).bytes(length) };
 
 /** Connects a client, and stops its server. Times are counted from the loss. */
@@ -46,18 +45,6 @@ async function loseServer(options: { outageTimeout?: number } = {}) {
   return { clock, client, serve, dials, retries };
 }
 
-/** The delays and the times of the attempts that the backoff alone makes until `endMs`. */
-function regularAttempts(endMs: number) {
-  const delays: number[] = [];
-  const times: number[] = [];
-  for (let at = 0; at <= endMs;) {
-    delays.push(reconnectDelayMs(delays.length, LONGEST));
-    at += delays.at(-1)!;
-    if (at <= endMs) times.push(at);
-  }
-  return { delays, times };
-}
-
 for (const options of [{}, { outageTimeout: Infinity }]) {
   test(`an ask gets its reply if the server is back after 4 s, with outageTimeout ${options.outageTimeout}`, async () => {
     const { clock, client, serve } = await loseServer(options);
@@ -69,22 +56,27 @@ for (const options of [{}, { outageTimeout: Infinity }]) {
   });
 }
 
-test("the extra attempts emit no disconnected event, and do not shift the backoff", async () => {
-  const { clock, retries } = await loseServer();
-  await clock.advance(30_000);
-  assertEquals(retries, regularAttempts(30_000).delays);
+test("each attempt is announced, and the delays are short only while messages may wait", async () => {
+  const { clock, dials, retries } = await loseServer();
+  await clock.advance(20_000);
+  assertEquals(retries, [50, 100, 200, 400, ...Array(9).fill(500), 5_000, 5_000, 5_000]);
+  assertEquals(dials.map((at, n) => at - (dials[n - 1] ?? 0)), retries.slice(0, -1));
 });
 
-test("a dead server gets only the attempts of the backoff once the outageTimeout has passed", async () => {
+test("a dead server gets an attempt every 5 s once the outageTimeout has passed, whatever is sent", async () => {
   for (const outageTimeout of [0, 200, 5_000, 30_000]) {
     const { clock, client, dials } = await loseServer({ outageTimeout });
     for (let second = 0; second < 60; second++) {
       ask(client.remoteAddr("greeter", Greetings)).greet().catch(String);
       await clock.advance(1_000);
     }
-    const { times } = regularAttempts(60_000);
-    const isLate = (at: number) => at >= outageTimeout;
-    assertEquals(dials.filter(isLate), times.filter(isLate));
-    assertLess(dials.length - times.length, 10);
+    assertEquals(dials.filter((at) => at > 40_000).length, 4);
+    assertLess(dials.length, 25);
   }
+});
+
+test("the delays grow gradually after a short outageTimeout", async () => {
+  const { clock, retries } = await loseServer({ outageTimeout: 200 });
+  await clock.advance(1_000);
+  assertEquals(retries, [50, 50, 50, 50, 250, 500, 1_000]);
 });

@@ -225,7 +225,7 @@ for (const way of ["down", "up"] as const) {
     const replies = collect(it.page.at("board", "b").live({ type: "read" }));
     const raw = new Wire(it.site.api, {}, it.network);
     await raw.status;
-    raw.write({ op: "hello", token: "bob", parts: 1 });
+    raw.write({ op: "hello", token: "bob" });
     await it.site.clock.advance(500);
     it.network[way] = 0;
     await it.site.clock.advance(9_500);
@@ -275,7 +275,7 @@ Deno.test("a client that confirms nothing cannot make the gateway queue frames w
   await it.put("b", "x".repeat(100_000));
   const wire = new Wire(it.site.api);
   await wire.status;
-  wire.write({ op: "hello", token: "bob", parts: 1 });
+  wire.write({ op: "hello", token: "bob" });
   await it.site.clock.settle();
   wire.write({ op: "live", n: 0, kind: "board", key: "b", value: { type: "read" } });
   await it.site.clock.advance(100);
@@ -293,7 +293,7 @@ Deno.test("invalid chunks and acknowledgements close the socket", async () => {
   for (const messages of [["-"], Array(10).fill("+"), Array(2).fill("+".padEnd(40_000)), ["+".padEnd(65_537), "}"]]) {
     const wire = new Wire(it.site.api);
     await wire.status;
-    wire.write({ op: "hello", token: "bob", parts: 1 });
+    wire.write({ op: "hello", token: "bob" });
     await it.site.clock.settle();
     for (const message of messages) wire.send(message);
     await it.site.clock.settle();
