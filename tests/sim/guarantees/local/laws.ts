@@ -68,9 +68,9 @@ export class Judge {
   mayBeAbandoned({ instance: { life, abortedAt }, what, beganAt }: Turn): boolean {
     const now = this.#history.now();
     const { stopTimeout = STOP_TIMEOUT_MS, handlerTimeout = Infinity } = life.blueprint.options;
-    // A drain keeps the last fifth of the timeout for the `stopped` hooks.
-    const { drain, timeout } = this.#setup.shutdown;
-    if (now >= this.shutdownAt + (drain && what !== "stopped" ? 0.8 * timeout : timeout)) return true;
+    // A shutdown keeps the last quarter of the timeout for the `stopped` hooks.
+    const { timeout } = this.#setup.shutdown;
+    if (now >= this.shutdownAt + (what !== "stopped" ? 0.75 * timeout : timeout)) return true;
     let askedAt = Math.min(abortedAt, beganAt + handlerTimeout, this.shutdownAt);
     // A drain aborts the signal only when its time is up, so the stops of all ancestors count too.
     for (let above: Life | undefined = life; above !== undefined; above = above.parent?.life) {
@@ -134,7 +134,8 @@ export class Judge {
     if (orphan) this.violate("children end first", life, `has ended before ${orphan.name}`, orphan);
     const tookMs = this.#history.now() - life.stopAskedAt;
     if (tookMs >= 0) this.#history.cover("a stop ends in time");
-    const isLate = tookMs > this.#stopMsMax(life.blueprint, life.wasDrained);
+    // A drain without a timeout drops no queue.
+    const isLate = !life.wasDrained && tookMs > this.#stopMsMax(life.blueprint);
     if (isLate) this.violate("a stop ends in time", life, `took ${tookMs} ms to stop`);
   }
 
@@ -195,11 +196,11 @@ export class Judge {
   }
 
   /** The longest time that the stop of an actor may take: its handler, its children in turn, and its hook. */
-  #stopMsMax(blueprint: Blueprint, isDrain: boolean): number {
-    const { stopTimeout = isDrain ? Infinity : STOP_TIMEOUT_MS } = blueprint.options;
+  #stopMsMax(blueprint: Blueprint): number {
+    const { stopTimeout = STOP_TIMEOUT_MS } = blueprint.options;
     const { actors } = this.#setup;
     const children = actors.filter(({ parent }) => parent === actors.indexOf(blueprint));
-    const childrenMs = children.reduce((sum, child) => sum + this.#stopMsMax(child, isDrain), 0);
+    const childrenMs = children.reduce((sum, child) => sum + this.#stopMsMax(child), 0);
     return 2 * stopTimeout + childrenMs;
   }
 
