@@ -1,7 +1,7 @@
 // A system, its entities, a node and a client close in any order, and each lets the actors finish first.
 
 import { assertEquals, assertLess, assertRejects } from "@std/assert";
-import { ActorSystem, type Addr, ask, MailboxClosedError, MethodActor, tell } from "../../mod.ts";
+import { ActorSystem, type Addr, ask, LateReply, MailboxClosedError, MethodActor, tell } from "../../mod.ts";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { MemoryNetwork, protocol, RemoteClient, RemoteServer } from "../../remote/mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
@@ -9,6 +9,7 @@ import { test } from "../support/pure.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { act, type Do, Scripted, Stage } from "../support/scripted.ts";
 import { Simulation } from "../../src/testing/mod.ts";
+import { Delay } from "../../src/base/waiting/delay.ts";
 
 class Ledger extends MethodActor {
   record(): void {}
@@ -101,8 +102,8 @@ test("no order of closing a system, its entities, a node and a client loses acce
   }
 });
 
-test("client.close() waits only for accepted messages, and only if an actor may use the client", async () => {
-  for (const [user, expectedMs] of [["nobody", 300], ["an actor", 300], ["outside code", 0]] as const) {
+test("client.close() waits only for accepted messages, whoever has used the client", async () => {
+  for (const user of ["nobody", "an actor", "outside code"]) {
     await using stage = new Stage();
     const options = { transport: new MemoryNetwork(), clock: stage.clock };
     await using server = await RemoteServer.bind("ledger:7000", options);
@@ -118,7 +119,7 @@ test("client.close() waits only for accepted messages, and only if an actor may 
     const closedAt = client.close().then(() => stage.clock.now());
     for (let n = 0; n < 50; n++) addr.doSend(job);
     await run(stage, closedAt);
-    assertEquals(await closedAt, expectedMs, user);
+    assertEquals(await closedAt, 300, user);
   }
 });
 
@@ -158,4 +159,60 @@ Deno.test("entities.close() drops the backlog of its own system that outlasts th
   const checkout = new Checkout(entities.system.spawn(() => new Scripted()), () => Promise.resolve(), 100);
   await entities.close({ timeout: 20 });
   assertLess(checkout.charged, 20);
+});
+
+test("entities.close() does not wait for the subscription of an ordinary actor that uses ctx.stopping", async () => {
+  await using stage = new Stage();
+  const entities = await Entities.open(stage.system);
+  const late = new LateReply<string>();
+  const poll = (await stage.spawn("news")).send(act((ctx) => {
+    ctx.stopping.addEventListener("abort", () => late.resolve("stopping"));
+    return late;
+  }));
+  await stage.clock.settle();
+  const closedAt = entities.close({ timeout: Infinity }).then(() => stage.clock.now());
+  await stage.clock.advance(1_000);
+  assertEquals({ ms: await closedAt, isOpen: late.isWanted }, { ms: 0, isOpen: true });
+  await stage.system.shutdown();
+  assertEquals(await poll, "stopping");
+});
+
+test("entities.close() waits for the pipe of an ordinary actor that uses ctx.stopping", async () => {
+  await using stage = new Stage();
+  const entities = await Entities.open(stage.system);
+  const addr = await stage.spawn("news");
+  await addr.send(act((ctx) => {
+    const delay = new Delay(stage.clock, 300);
+    ctx.stopping.addEventListener("abort", delay.end);
+    ctx.pipeToSelf(delay.over, () => act(() => {}));
+  }));
+  const closedAt = entities.close().then(() => stage.clock.now());
+  await run(stage, closedAt);
+  assertEquals(await closedAt, 300);
+});
+
+test("a shutdown with open entities refuses the tells of a loop that feeds a backlog", async () => {
+  using _log = recordLog();
+  await using stage = new Stage();
+  await Entities.open(stage.system);
+  const addr = await stage.spawn("a");
+  const counts = { sent: 0, done: 0 };
+  const job = act((ctx) => ctx.sleep(100).then(() => counts.done++));
+  const feeding = (async () => {
+    for (; addr.trySend(job) === "sent"; counts.sent++) await new Delay(stage.clock, 50).over;
+  })();
+  await stage.clock.advance(1_000);
+  await run(stage, Promise.all([stage.system.shutdown(), feeding]));
+  assertEquals(counts.done, counts.sent);
+});
+
+test("a loop of tells to itself delays a close by half of the timeout at most", async () => {
+  using _log = recordLog();
+  await using stage = new Stage();
+  const entities = await Entities.open(stage.system);
+  const loop: Do = act((ctx) => ctx.sleep(100).then(() => ctx.address.trySend(loop)));
+  (await stage.spawn("a")).trySend(loop);
+  const closedAt = entities.close().then(() => stage.clock.now());
+  await run(stage, closedAt);
+  assertLess(await closedAt, 5_200);
 });

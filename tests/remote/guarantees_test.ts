@@ -72,7 +72,7 @@ Deno.test("A tell that has reached its mailbox may be lost unreported when its p
   for (let n = 0; n < 200; n++) await desk.doSend({ type: "note", n });
   await office.server.shutdown({ timeout: 0 });
   await asked;
-  await client.close();
+  await client.close({ timeout: 0 });
   assertEquals(office.notes, []);
   assertLess((await events).filter(({ kind }) => kind === "dead-letter").length, 200);
 });

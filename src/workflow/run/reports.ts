@@ -63,7 +63,7 @@ function reportStepsThatMayRepeat(
   process.eventLoop.explain(error);
   const advice = shard.isMoving && !process.isDraining
     ? "It is moving to another node: check whether the store is slow, or this process overloaded"
-    : "To wait longer, pass a timeout to entities.close()";
+    : "To wait longer, raise the timeout of entities.close()";
   const reason = error instanceof Error
     ? error.message
     : `They had not ended when this process gave up their shard. ${advice}`;

@@ -195,13 +195,15 @@ Deno.test("client close() and server shutdown() resolve once the last pending as
   for (const end of ["client", "server"] as const) {
     const client = await office.connect();
     const desk = client.remoteAddr("desk", DeskProtocol);
-    const asked = assertRejects(() => desk.send({ type: "wait", gate: "never" }, { timeout: 30 }), AskTimeoutError);
+    const asked = assertRejects(() => desk.send({ type: "wait", gate: end }, { timeout: 30 }), AskTimeoutError);
     await roundTrip(client);
     const patient = { timeout: Infinity };
+    // A client also waits for the actors of its process.
+    if (end === "client") asked.then(() => office.gates.open(end));
     await deadline(end === "client" ? client.close(patient) : office.server.shutdown(patient), HANG_MS);
     await asked;
   }
-  office.gates.open("never");
+  office.gates.open("server");
 });
 
 Deno.test("RemoteClient.close() fails pending asks at its timeout", async () => {

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import type { Addr, Context } from "../../../mod.ts";
 import { test } from "../../support/pure.ts";
-import { act, type Do, parentOf, type Script, Stage } from "../../support/scripted.ts";
+import { act, type Do, parentOf, type Script, Scripted, Stage } from "../../support/scripted.ts";
 
 const IDLE_MS = 1_000;
 const nothing = act(() => {});
@@ -54,4 +54,36 @@ for (const who of ["itself", "its child"] as const) {
 
 test("a child that never starts keeps no actor alive", async () => {
   assertEquals((await endOf("its child", (ctx) => ctx.sleep(600_000))).seconds, 1);
+});
+
+test("the idle timeout cuts off nothing that an interval has begun, however long it takes", async () => {
+  let count = 0;
+  const done = act(() => count++);
+  const ticks: Do[] = [
+    act((ctx) => ctx.sleep(30_000).then(() => count++)),
+    act((ctx) => void (ctx.now < 1_000 && ctx.pipeToSelf(ctx.sleep(30_000), () => done))),
+    act((ctx) => void (ctx.now < 1_000 && ctx.runLater(30_000, done))),
+  ];
+  for (const tick of ticks) {
+    count = 0;
+    const { seconds, reports } = await endOf("itself", (ctx) => void ctx.runInterval(700, tick));
+    assertEquals({ count, hasEnded: seconds <= 32, reports }, { count: 1, hasEnded: true, reports: [] });
+  }
+});
+
+test("an interval that tells a child keeps no actor alive, even if it keeps step with the timeout", async () => {
+  const { seconds } = await endOf("itself", (ctx) => {
+    const child = ctx.spawnChild(() => new Scripted());
+    ctx.runInterval(100, act(() => child.trySend(act((ctx) => ctx.sleep(60)))));
+  });
+  assertEquals(seconds, 1);
+});
+
+test("an interval keeps running for work that it has not begun", async () => {
+  let ticks = 0;
+  await endOf("its child", (ctx) => {
+    ctx.runInterval(100, act(() => ctx.now <= 9_500 && ticks++));
+    ctx.pipeToSelf(pause(ctx, 9_550), () => nothing);
+  });
+  assertEquals(ticks, 95);
 });

@@ -196,7 +196,7 @@ test("steps that are aborted because their node leaves are not blamed on a move"
   await sim.advance(1_000);
   await sim.run((replicas[0]!.node as ClusterNode).leave());
   await sim.advance(1_000);
-  assertMatch(log.records.find(({ code }) => code === "steps-aborted")!.message, /pass a timeout to entities.close/);
+  assertMatch(log.records.find(({ code }) => code === "steps-aborted")!.message, /raise the timeout of entities.close/);
 });
 
 /** Reads a row for each message. */

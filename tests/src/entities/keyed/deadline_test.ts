@@ -149,6 +149,35 @@ for (const call of ["entities.close()", "system.shutdown()", "node.leave()"] as 
   });
 }
 
+for (const stepMs of [6_000, -1]) {
+  test(`entities.close() lets a key finish the work that it takes while a step runs (${stepMs} ms)`, async () => {
+    using _log = recordLog();
+    const { sim, start, Workers, Jobs } = cluster();
+    const { entities } = await start("a");
+    await sim.run(entities.at(Jobs, "a").start(stepMs));
+    await sim.advance(100);
+    let isClosed = false;
+    entities.close().then(() => isClosed = true);
+    const outcomes = [];
+    while (!isClosed) {
+      outcomes.push(ask(entities.at(Workers, "a")).late({ ms: 600 }).catch(({ outcome }) => outcome));
+      await sim.advance(100);
+    }
+    assertEquals(new Set(await Promise.all(outcomes)), new Set(["answered", "not-delivered"]));
+  });
+}
+
+test("entities.close() aborts the ctx.stopping of its keys before it waits for steps", async () => {
+  const { sim, start, durationOf, Workers, Jobs } = cluster();
+  const { entities } = await start("a");
+  await sim.run(entities.at(Jobs, "a").start(6_000));
+  const poll = ask(entities.at(Workers, "a")).poll();
+  await sim.advance(100);
+  const closed = entities.close();
+  assertEquals(await durationOf(() => poll), 0);
+  await sim.run(closed);
+});
+
 test("system.shutdown() runs the hooks of ordinary actors although the store hangs", async () => {
   using _log = recordLog();
   const { sim, start, durationOf, done, Saver, Reports } = cluster();

@@ -84,7 +84,7 @@ Deno.test("no tell in a cycle of moving shards waits", async () => {
   assertEquals(moved, ["x", "y", "z"]);
 });
 
-for (const seed of [1, 2, 3]) {
+for (const [seed, capacity, count, ms] of [[1, 256, 1_000, 2], [2, 16, 100, 20], [3, 16, 100, 20]] as const) {
   Deno.test(`cycles with full mailboxes lose no tell when two of three replicas close (seed ${seed})`, async () => {
     const sim = new Simulation({ seed });
     const store = new MemoryStore();
@@ -92,7 +92,7 @@ for (const seed of [1, 2, 3]) {
     class Player extends MethodActor {
       entities!: Entities;
       async hop({ from, to, left }: { from: string; to: string; left: number }, ctx: ContextOf<Player>): Promise<void> {
-        await new Promise<void>((resolve) => ctx.system.clock.schedule(20, resolve));
+        await new Promise<void>((resolve) => ctx.system.clock.schedule(ms, resolve));
         hops++;
         if (left > 1) await tell(this.entities.at(Players, to)).hop({ from: to, to: from, left: left - 1 });
       }
@@ -103,7 +103,7 @@ for (const seed of [1, 2, 3]) {
         const node = new ClusterNode(name, process.addr, process);
         await node.join(name === "a" ? [] : ["a:7000"]);
         const entities = await Entities.open(new ActorSystem(process), { node, store: process.reach(store) });
-        entities.hostInMemory(Players, () => Object.assign(new Player(), { entities }), { capacity: 16 });
+        entities.hostInMemory(Players, () => Object.assign(new Player(), { entities }), { capacity });
         return { entities, node };
       });
     using _log = recordLog();
@@ -111,12 +111,12 @@ for (const seed of [1, 2, 3]) {
     await sim.advance(12_000);
     for (let pair = 0; pair < 4; pair++) {
       const item = { from: `x${pair}`, to: `y${pair}`, left: 4 };
-      for (let n = 0; n < 100; n++) tell(b.entities.at(Players, item.from)).hop(item);
+      for (let n = 0; n < count; n++) tell(b.entities.at(Players, item.from)).hop(item);
     }
     await sim.advance(1_500);
     await sim.run(Promise.all([a.node.leave(), c.node.leave()]));
     await sim.advance(20_000);
-    assertEquals(hops, 1_600);
+    assertEquals(hops, 16 * count);
   });
 }
 

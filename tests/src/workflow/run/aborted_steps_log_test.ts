@@ -87,7 +87,7 @@ Deno.test("close() logs aborted steps only if it waited for them and timed out",
     await sim.startImports(entities, 2);
     await sim.run(entities.close({ timeout }));
     assertEquals([view.abortedSteps, sim.logged("steps-aborted").length], [aborted, lines]);
-    for (const line of sim.logged("steps-aborted")) assertMatch(line, /timeout to entities\.close/);
+    for (const line of sim.logged("steps-aborted")) assertMatch(line, /timeout of entities\.close/);
   }
 });
 
