@@ -49,7 +49,7 @@ class Database {
   }
 
   /** Opens and closes the store, and returns the warnings. */
-  async open(role: string): Promise<string> {
+  async open(role?: string): Promise<string> {
     await using client = postgresJs(this.url(role));
     return await warningsOf(client.client);
   }
@@ -61,10 +61,15 @@ class Database {
     return await entities.at(Mails, role).result();
   }
 
-  async backUp(...dumpFlags: string[]): Promise<void> {
+  /** Exports and dumps the store as the role `backup`, and checks that the restored dump opens. */
+  async backUp(): Promise<void> {
     await using caller = await Caller.open(this.url("backup"));
     assertStringIncludes(await new Response(caller.export()).text(), '"key":"ada"');
-    await this.#server.tool("pg_dump", "--schema=cinema", ...dumpFlags, "--file=dump.sql", this.url("backup"));
+    await this.#server.tool("pg_dump", "--schema=cinema", "--file=dump.sql", this.url("backup"));
+    const copy = new Database(this.#server);
+    await this.#server.value(`create database ${copy.#name}`);
+    await this.#server.tool("psql", "--quiet", "--set=ON_ERROR_STOP=1", "--file=dump.sql", copy.url());
+    await copy.open();
   }
 
   /** The tables and `security definer` functions on which a role has one of these rights. */
@@ -100,7 +105,8 @@ Deno.test("After an upgrade from each format, every role can do what it could be
       // A role that may only read does not get a new cluster key.
       const readable = await database.accessibleTo("backup", "select");
       assertEquals(readable.includes("cluster_key"), format >= 4);
-      await database.backUp(...format < 4 ? ["--exclude-table=cinema.cluster_key"] : []);
+      await database.run("owner", "grant select on cinema.cluster_key to backup");
+      await database.backUp();
       assertEquals(await database.accessibleTo("backup", "insert, update, delete"), []);
       assertEquals(await database.accessibleTo("shop", "select"), []);
     });
