@@ -119,6 +119,16 @@ Deno.test("After an upgrade from each format, every role can do what it could be
   }
 });
 
+Deno.test("An upgrade does not give a reader the packets back, if they were revoked", { ignore }, async () => {
+  await using server = await Database.startServer();
+  const database = await Database.withFormat(server, 5);
+  // The script from the latest format only creates the table of packets.
+  const packets = PostgresStore.script({ from: FORMAT_VERSION });
+  await database.run("owner", `${packets}; ${GRANTS}; revoke select on cinema.packet from backup`);
+  assertEquals(await database.open("owner"), "");
+  assertEquals((await database.accessibleTo("backup", "select")).includes("packet"), false);
+});
+
 Deno.test("A store whose upgrade to format 6 has left grants out gets them, or names them", { ignore }, async (t) => {
   await using server = await Database.startServer();
   const upgradedForWriters = async () => {

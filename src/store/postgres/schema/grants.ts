@@ -36,15 +36,17 @@ export const SHARD_RIGHTS_SQL = `select relnamespace as home, grantee, privilege
 /**
  * Grants new tables, their sequences and new functions. The cluster key and the `security definer` functions would let
  * a role that may only read change the store, so only writers get those.
+ *
+ * @param writersOnly The table that only writers get.
  */
-export function grantsSql({ tables, functions }: StoreObjects): string {
+export function grantsSql({ tables, functions }: StoreObjects, writersOnly = "cluster_key"): string {
   return `do $grants$
 declare
   command text;
 begin
   for command in with rights as (${SHARD_RIGHTS_SQL}),
     tables as (select oid::regclass as name, what, who from rights join pg_class on relnamespace = home
-      where relname = any ('{${tables}}') and (is_writer or relname <> 'cluster_key'))
+      where relname = any ('{${tables}}') and (is_writer or relname <> '${writersOnly}'))
     select format('grant %s on %s to %s', what, name, who) from tables
     union select format('grant %s on %s to %s', what, pg_get_serial_sequence(name::text, attname), who)
       from tables join pg_attribute on attrelid = name where attidentity <> '' and what in ('SELECT', 'UPDATE')

@@ -14,10 +14,16 @@ export const PACKET_FUNCTION = "exchange_packets";
  * An idempotent script. Compression is off because the bodies are encrypted, and vacuum truncation because it locks the
  * table. Reads start at a cursor, so they skip the dead rows that a long transaction retains.
  */
-export const PACKET_SCRIPT = `create unlogged table if not exists cinema.packet(
-  recipient text collate "C", sender text collate "C", number bigint, connection bigint not null, body text not null,
-  sent_at timestamptz not null default now(), primary key (recipient, sender, number)) with (vacuum_truncate = false);
-alter table cinema.packet alter body set storage external;
+export const PACKET_SCRIPT = `do $packet$ begin
+  if to_regclass('cinema.packet') is not null then
+    return;
+  end if;
+  create unlogged table cinema.packet(
+    recipient text collate "C", sender text collate "C", number bigint, connection bigint not null, body text not null,
+    sent_at timestamptz not null default now(), primary key (recipient, sender, number)) with (vacuum_truncate = false);
+  alter table cinema.packet alter body set storage external;
+  ${grantsSql({ tables: ["packet"], functions: [] })}
+end $packet$;
 
 create or replace function cinema.exchange_packets(self text, received json, outgoing json, cursors json)
 returns setof cinema.packet language plpgsql ${FIXED_PLANS} as $exchange$
@@ -38,5 +44,6 @@ begin
   end loop;
 end $exchange$;
 
-${grantsSql({ tables: ["packet"], functions: [PACKET_FUNCTION] })}
+-- Writers need the table even if it existed. Other roles keep the rights that they had on it.
+${grantsSql({ tables: ["packet"], functions: [PACKET_FUNCTION] }, "packet")}
 ` as string;
