@@ -39,8 +39,9 @@ const SAMPLED_SHARDS = 256;
 
 /**
  * Lists the objects of schema $1 by type and name, for each function the schema that its body references, and for each
- * sequence its table and column. Also lists privileged functions and the sequence of jobs if they have no ACL, and
- * tables that are locked against writes. The query itself does not wait for those locks.
+ * sequence its table and column. Also lists privileged functions and the sequence of jobs if they have no ACL, the
+ * table of jobs if this role may write only to the others, and tables that are locked against writes. The query itself
+ * does not wait for those locks.
  */
 const CATALOG_SQL = `with relations as (select oid, relname::text as name, relacl from pg_class
     where relnamespace = to_regnamespace($1))
@@ -56,6 +57,8 @@ const CATALOG_SQL = `with relations as (select oid, relname::text as name, relac
   union all select 'sequence of', name, attname::text from relations join pg_attribute on attrelid = oid
     where attidentity <> '' and not attisdropped
   union all select 'ungranted', name, null from relations where relacl is null and name = 'job_serial_seq'
+    or name = 'job' and not has_table_privilege(oid, 'update')
+      and (select has_table_privilege(oid, 'update') from relations where name = 'shard')
   union all select 'lock on', name, null from relations join pg_locks on relation = relations.oid
     where database = (select oid from pg_database where datname = current_database())
       and mode in ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')`;
@@ -99,7 +102,7 @@ export async function checkIntegrity(tables: OpenedTables): Promise<IntegrityFin
   // Skip checks that could wait for a lock, so that VACUUM FULL or CREATE INDEX cannot block a node's startup.
   const locked = catalog.filter(([objectType]) => objectType === "lock on").map(([, name]) => name);
   // The first release of format 6 left grants out, and never granted the sequence of jobs. Each repair grants it, so
-  // rights that are revoked afterwards stay revoked.
+  // rights that are revoked afterwards stay revoked. Others may grant it too, so this role's own rights also count.
   const isUngranted = catalog.some(([objectType]) => objectType === "ungranted");
   if (isUngranted && locked.length === 0) warnings.push(...await repairGrants(database, schema));
   await repairSequences(database, schema, sequencesIn(catalog).filter(({ table }) => !locked.includes(table)));

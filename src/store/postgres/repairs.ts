@@ -94,11 +94,17 @@ const GRANT_QUEUE_OBJECTS = `do $repair$ begin
   end if;
 end $repair$`;
 
-/** Lists each role that lacks rights on the tables of queues, those rights, and whether this role lacks them too. */
+/**
+ * Lists each role that lacks rights on the tables of queues, those rights, and whether this role lacks them too. A role
+ * that may read the older sequences, as `pg_dump` must, also needs that of jobs.
+ */
 const MISSING_GRANTS_SQL = `select who, string_agg(distinct lower(what), ', '),
     bool_or(has_table_privilege('cinema.shard', what) and not has_table_privilege(name, what))::int
   from (${SHARD_RIGHTS_SQL}) as rights, unnest(array['cinema.job', 'cinema.dispatcher']) as name
-  where what in ('SELECT', 'INSERT', 'UPDATE', 'DELETE') and not has_table_privilege(grantee, name, what) group by who`;
+  where what in ('SELECT', 'INSERT', 'UPDATE', 'DELETE') and not has_table_privilege(grantee, name, what)
+    or what = 'SELECT' and has_sequence_privilege(grantee, 'cinema.collection_id_seq', 'select')
+      and not has_sequence_privilege(grantee, 'cinema.job_serial_seq', 'select')
+  group by who`;
 
 /** Updates the functions after `ALTER SCHEMA ... RENAME`, which leaves their bodies referring to `formerName`. */
 export async function repairFunctions(database: StatementRunner, schema: string, formerName: string): Promise<void> {

@@ -156,14 +156,22 @@ Deno.test("A store whose upgrade to format 6 has left grants out gets them, or n
     await database.backUp();
     assertEquals(await database.open("app"), "");
   });
-  await t.step("A role that lacks them itself is refused", async () => {
-    const database = await Database.withFormat(server, 5);
-    await database.run(undefined, FIRST_UPGRADE);
-    const why = await refusalAt(database.url("owner"));
-    assertMatch(why, /^read-only: .*grant delete, insert, select, update on/);
-    await database.run(undefined, why.split("run: ")[1]!);
-    assertEquals(await database.runJob("owner"), "sent");
+  await t.step("It is also warned if the backup lacks only the sequence", async () => {
+    const database = await upgradedForWriters();
+    await database.run("owner", "grant select on all tables in schema cinema to backup");
+    await database.run("owner", (await database.open("app")).split("run: ")[1]!);
+    await database.backUp();
   });
+  for (const [when, grants] of [["", ""], [", also after other roles have got theirs", GRANTS]]) {
+    await t.step(`A role that lacks them itself is refused${when}`, async () => {
+      const database = await Database.withFormat(server, 5);
+      await database.run(undefined, `${FIRST_UPGRADE}; ${grants}`);
+      const why = await refusalAt(database.url("owner"));
+      assertMatch(why, /^read-only: .*grant delete, insert, select, update on/);
+      await database.run(undefined, why.split("run: ")[1]!);
+      assertEquals(await database.runJob("owner"), "sent");
+    });
+  }
 });
 
 Deno.test("An upgrade waits until PostgreSQL has cancelled an autovacuum", { ignore }, async () => {
