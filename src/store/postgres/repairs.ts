@@ -88,7 +88,8 @@ const QUEUE_OBJECTS = NEW_IN_FORMAT[6]!;
 
 /** Grants the objects of queues, if this role may. Concurrent grants on one table would fail, hence the lock. */
 const GRANT_QUEUE_OBJECTS = `do $repair$ begin
-  if (select pg_has_role(relowner, 'usage') from pg_class where oid = 'cinema.job'::regclass) then
+  if current_setting('transaction_read_only') = 'off'
+    and (select pg_has_role(relowner, 'usage') from pg_class where oid = 'cinema.job'::regclass) then
     perform pg_advisory_xact_lock('cinema.store'::regclass::oid::bigint);
     ${grantsSql(QUEUE_OBJECTS)}
   end if;

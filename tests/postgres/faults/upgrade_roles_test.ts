@@ -150,6 +150,14 @@ Deno.test("A store whose upgrade to format 6 has left grants out gets them, or n
     assertEquals(await database.open("app") + await database.open("owner"), "");
     assertEquals((await database.accessibleTo("backup", "select")).includes("job"), false);
   });
+  await t.step("A read-only connection of its owner is warned, and stays open", async () => {
+    const database = await upgradedForWriters();
+    let closed = 0;
+    const connection = { "default_transaction_read_only": true };
+    await using reader = postgresJs(database.url("owner"), { connection, onclose: () => closed++ });
+    assertStringIncludes(await warningsOf(reader.client), "grant select on");
+    assertEquals(closed, 0);
+  });
   await t.step("Another role is warned of those that the backup lacks", async () => {
     const database = await upgradedForWriters();
     await database.run("owner", (await database.open("app")).split("run: ")[1]!);
