@@ -16,7 +16,7 @@ export type LastReplies = (name: string) => Promise<void>;
 /** Follows the open messages of a client that accepts no new ones. */
 export function lastRepliesOf(client: RemoteClient, clock: Clock): LastReplies {
   const targets = contextsOf(client).flatMap(({ outbox }) => [...outbox.targets]).filter((one) => !one.isService);
-  const answered = (some: typeof targets) => Promise.all(some.map((target) => target.answered()));
+  const answered = (some: typeof targets) => Promise.all(some.map((target) => target.replied()));
   const byName = Map.groupBy(targets, ({ name }) => name);
   const ofAddresses = answered(targets.filter(({ name }) => isToken(name)));
   const ofNames = answered(targets.filter(({ name }) => !isToken(name)));

@@ -9,7 +9,9 @@ import {
   type AddrOf,
   ask,
   type ContextOf,
+  type MessagesOf,
   MethodActor,
+  replyStream,
   tell,
   type Terminated,
 } from "../../mod.ts";
@@ -24,8 +26,13 @@ class Worker extends MethodActor {
   address(_: object, ctx: ContextOf<Worker>): AddrOf<Worker> {
     return ctx.address;
   }
+  rows(_: object, ctx: ContextOf<Worker>): ReadableStream<string> {
+    return replyStream(ctx, async function* () {
+      for (const row of ["first", "last"]) yield await ctx.sleep(1_000).then(() => row);
+    });
+  }
 }
-const Working = protocol(Worker, ["work", "address"]);
+const Working = protocol(Worker, ["work", "address", "rows"]);
 type WorkerRef = ActorRef<{ type: "work"; ms: number }>;
 
 /** Records the results of its jobs and its notices, in the order of its mailbox. */
@@ -65,7 +72,7 @@ async function stage() {
     });
   const home = await start("home");
   const away = await start("away");
-  away.node.expose(Worker, ["work"]);
+  away.node.expose(Worker, ["work", "rows"]);
   away.node.register("worker", away.system.spawn(() => new Worker()), Working);
   await sim.advance(2_000);
   const client = new ClusterClient(home.node);
@@ -120,6 +127,17 @@ for (const kind of ["name", "member", "received"] as const) {
     await sim.run(left);
     await sim.advance(100);
     assertEquals(heard, ["done", "node-down", "done"]);
+  });
+
+  test(`the notice of a leave follows the end of a stream in its actor's reply (${kind})`, async () => {
+    const { sim, away, boss, heard, addresses } = await stage();
+    const worker: ActorRef<MessagesOf<Worker>> = addresses[kind];
+    await boss.watch({ worker });
+    const rows = await sim.run(ask(worker).rows());
+    rows.pipeTo(new WritableStream({ write: (row) => void heard.push(row) }));
+    await sim.run(away.node.leave());
+    await sim.advance(100);
+    assertEquals(heard, ["first", "last", "node-down"]);
   });
 
   test(`the notice of a leave follows the result of an ask that waits behind tells (${kind})`, async () => {
