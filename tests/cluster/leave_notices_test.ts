@@ -174,6 +174,24 @@ for (const kind of ["name", "member", "received"] as const) {
   });
 }
 
+for (const group of [false, true]) {
+  test(`the notice of a leave follows the reply to another name of its actor (group: ${group})`, async () => {
+    const { sim, home, away, boss, heard, addresses } = await stage();
+    const worker = away.system.spawn(() => new Worker());
+    away.node.register("own", worker, Working);
+    away.node.register("jobs", worker, Working, { group });
+    await sim.advance(2_000);
+    const client = new ClusterClient(home.node);
+    await boss.watch({ worker: client.remoteAddr("own", Working) });
+    await boss.assign({ worker: client.remoteAddr("jobs", Working), ms: 3_000 });
+    await boss.assign({ worker: addresses.name, ms: 8_000 });
+    await sim.advance(100);
+    await sim.run(away.node.leave());
+    await sim.advance(100);
+    assertEquals(heard, ["done", "node-down", "done"]);
+  });
+}
+
 test("a watch of a group's member that begins during the leave of its node follows the reply too", async () => {
   const { sim, away, boss, heard, addresses: { member: worker } } = await stage();
   await boss.assign({ worker, ms: 4_000 });
