@@ -129,7 +129,7 @@ Deno.test("a received stream that the program drops is collected, which cancels 
   assertEquals(source.isCancelled, true);
 });
 
-Deno.test("dropping a local stream of an ask with a signal cancels its source only if it was read", async () => {
+Deno.test("dropping a local stream of an ask with a signal cancels a read source, and the abort an unread one", async () => {
   const sources = { listed: new Source(() => "line"), read: new Source(() => "line") };
   class Logs extends MethodActor {
     list() {
@@ -145,6 +145,24 @@ Deno.test("dropping a local stream of an ask with a signal cancels its source on
   assertEquals(await leftOf(dropped), 0);
   await until(() => sources.read.isCancelled);
   assertEquals(sources.listed.stream.locked, false);
+  stop.abort();
+  await until(() => sources.listed.isCancelled);
+});
+
+Deno.test("a signal that lives long does not keep the source of an unread reply", async () => {
+  const sources: WeakRef<ReadableStream>[] = [];
+  class Logs extends MethodActor {
+    open(): ReadableStream {
+      const source = new ReadableStream();
+      sources.push(new WeakRef(source));
+      return source;
+    }
+  }
+  await using system = new ActorSystem();
+  const stop = new AbortController();
+  await ask(system.spawn(() => new Logs())).open({}, { signal: stop.signal }).then(() => {});
+  assertEquals(await leftOf(sources), 0);
+  stop.abort();
 });
 
 /** How many bytes of heap each of `count` calls leaves behind, after as many calls to warm up. */
