@@ -39,7 +39,7 @@ export interface NodeWritable {
   /** Closes the stream immediately. */
   destroy(): unknown;
   /** Listens to an event. */
-  on(event: "close" | "drain" | "error", listener: () => void): unknown;
+  on(event: "close" | "drain" | "error" | "finish", listener: () => void): unknown;
   /** Flushes the data that compression middleware has buffered. */
   flush?(): unknown;
 }
@@ -188,6 +188,8 @@ export function nodeHandlers(
           if (sockets.options !== undefined) sockets.options.maxPayload = api.limits.frameBytes;
           sockets.handleUpgrade(incoming as never, raw as never, head as never, (socket) => {
             socket.on("error", () => destroyIfSilent(raw));
+            // After a client's own goodbye, `ws` ends only this side of the connection.
+            raw.on("finish", () => destroyIfSilent(raw));
             // The socket closes after any error. Until then, `ws` resumes reading, and its garbage can exceed 100 MB.
             socket.on("error", () => backgroundClock.schedule(0, () => (raw as UpgradeSocket).pause?.()));
             socket.on("message", (data, isBinary) => listener.message(isBinary ? data : String(data)));

@@ -246,6 +246,25 @@ heavyTest("nodeHandlers destroys a socket whose client confirms no close, after 
   assertEquals(goodbyes, 1);
 });
 
+heavyTest("nodeHandlers destroys a socket whose client says goodbye, but keeps its connection open", async () => {
+  await using site = await open();
+  const closed = Promise.withResolvers<void>();
+  let goodbyes = 0;
+  const { upgrade } = nodeHandlers(site.api, {
+    handleUpgrade(_, raw: Socket, _head, accepted) {
+      accepted(Object.assign(new EventEmitter(), { bufferedAmount: 0, send() {}, close: () => goodbyes++ }));
+      raw.on("close", () => closed.resolve()).end();
+    },
+  });
+  const port = await site.listen(createServer().on("upgrade", upgrade));
+  const client = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
+  const headers = "host: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\nsec-websocket-protocol: cinema.1";
+  client.write(`GET / HTTP/1.1\r\n${headers}\r\n\r\n`);
+  await closed.promise;
+  client.destroy();
+  assertEquals(goodbyes, 0, "the deadline for a hello has ended it instead");
+});
+
 Deno.test("on Deno.serve, a gateway refuses a WebSocket, and the default client connects without a retry", async () => {
   await using site = await open();
   await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, site.api.fetch);
