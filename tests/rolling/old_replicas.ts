@@ -1,6 +1,7 @@
 /**
- * Real replicas and `Caller`s of the previous release never share a store with this checkout, and their workflows
- * continue after the upgrade. It is a part of `deno task test:slow rolling`, and runs itself in the released commit.
+ * Real replicas and `Caller`s of the latest release share a store with this checkout, and those of an earlier format
+ * never do. The workflows of both continue. It is a part of `deno task test:slow rolling`, and runs itself in the
+ * released commits.
  *
  * @module
  */
@@ -11,7 +12,7 @@ import { ActorSystem, setLogger } from "@cinema/cinema";
 import { Caller, Entities, PostgresStore, StoreError } from "@cinema/cinema/durable";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { postgresJs } from "../postgres/clients.ts";
-import { LATEST_RELEASE } from "../support/releases.ts";
+import { FORMAT_3_RELEASE, LATEST_RELEASE } from "../support/releases.ts";
 import { toLines } from "../support/to_lines.ts";
 import { order, Orders } from "./released.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
@@ -27,13 +28,14 @@ const JOIN_MS = 12_000;
 /** The commands of a process, by name. Each takes the key of an order. */
 type Commands = Readonly<Record<string, (key: string) => Promise<unknown>>>;
 
-/** The ways in which a program of the previous release opens a store. */
+/** The ways in which a program of a release opens a store. */
 const ROLES: Readonly<Record<string, (place: string) => Promise<Commands>>> = {
   async replica(place) {
     const entities = await openHost(place);
     return {
       start: (key) => entities.at(Orders, key).start(Number(key)),
       status: (key) => entities.at(Orders, key).status(),
+      post: (key) => assertContinues(entities, key),
       close: () => entities.close(),
     };
   },
@@ -79,6 +81,38 @@ async function assertContinues(entities: Entities, key: string): Promise<void> {
 function assertRefused(what: string, line: string): void {
   assertMatch(line, REFUSAL, `${what}: ${line}`);
   console.log(`ok: ${what}: ${line}`);
+}
+
+/** A deployment and its rollback. Each replica finishes workflows that the other has started, on both their shards. */
+async function checkSharedStore(cwd: string): Promise<void> {
+  await using server = await PostgresServer.start();
+  await using stack = new AsyncDisposableStack();
+  const start = async (role: string) => {
+    const process = stack.use(new ReleasedProcess({ cwd, program: PROGRAM }, role, server.url));
+    assertEquals(await process.read(), "ok");
+    return process;
+  };
+  const askAll = async (process: ReleasedProcess, command: string, keys: readonly string[]) => {
+    for (const key of keys) assertEquals(await process.ask(`${command} ${key}`), "ok");
+  };
+  const batch = (first: number) => Array.from({ length: 10 }, (_, n) => `${first + 10 * n + 2}`);
+  const [old, caller] = [await start("replica"), await start("caller")];
+  await askAll(old, "start", [...batch(0), ...batch(100)]);
+  await askAll(caller, "start", batch(200));
+
+  const current = stack.use(await openHost(server.url));
+  for (const key of [...batch(300), ...batch(400)]) await current.at(Orders, key).start(Number(key));
+  for (const key of batch(0)) await assertContinues(current, key);
+  await askAll(old, "post", batch(300));
+  assertEquals(current.node!.members.length, 2);
+  assertEquals(await old.ask("close"), "ok");
+  for (const key of [...batch(100), ...batch(200)]) await assertContinues(current, key);
+  await askAll(caller, "result", batch(200));
+
+  const rollback = await start("replica");
+  await current.close();
+  await askAll(rollback, "post", batch(400));
+  console.log(`ok: replicas of ${LATEST_RELEASE} and of today replace each other`);
 }
 
 async function checkPostgres(cwd: string): Promise<void> {
@@ -140,7 +174,9 @@ async function checkSqlite(cwd: string): Promise<void> {
 setLogger(() => {});
 if (Deno.args.length > 0) await serve(Deno.args);
 else {
-  await using release = await releaseOf(LATEST_RELEASE, PROGRAM);
+  await using latest = await releaseOf(LATEST_RELEASE, PROGRAM);
+  await checkSharedStore(latest.folder);
+  await using release = await releaseOf(FORMAT_3_RELEASE, PROGRAM);
   await checkSqlite(release.folder);
   await checkPostgres(release.folder);
 }
