@@ -87,7 +87,8 @@ export async function openProbeNode(library: Library, process: SimulatedProcess)
   }
 
   const Probes = entity<Probe>("probe");
-  const node = new ClusterNode(process.host, process.addr, process);
+  // Another release cannot tell that the simulated transport opens no socket.
+  const node = new ClusterNode(process.host, process.addr, { ...process, insecure: true });
   const entities = await Entities.open(new ActorSystem(process), { node });
   const join = async (seeds: readonly string[]): Promise<void> => {
     await node.join(seeds).catch(() => sleep(500).then(() => join(seeds)));
