@@ -1,9 +1,9 @@
 /**
  * Decides how long the notice of an actor waits after its node has left: for each reply that may be that actor's.
  *
- * An actor may have several names, such as its own and that of a group, so the node that has left is asked who has each.
- * Other received addresses belong to other actors. But a node cannot tell which name the actor of a received address
- * has, so each name waits for all addresses, and each address for all names.
+ * An actor may have several names, such as its own and that of a group, so the node that has left is asked who has
+ * each. Other received addresses belong to other actors. But a node cannot tell which name the actor of a received
+ * address has, so each name waits for all addresses, and each address for all names.
  * @module
  */
 
