@@ -70,6 +70,40 @@ Deno.test("by default, an in-memory actor resumes after a handler's error, but n
   assertEquals({ replies: await replies, starts }, { replies: ["a: 1", "ActorFailedError", "a: 301"], starts: 2 });
 });
 
+Deno.test("by default, an in-memory actor is replaced once it has lost a child or a stream", async () => {
+  class Part extends Sum {
+    override started(): void {
+      throw new Error("The part breaks");
+    }
+  }
+  const broken = () => new ReadableStream({ pull: (stream) => stream.error(new Error("The socket breaks")) });
+  const losses: Record<string, (ctx: Context<Add>) => unknown> = {
+    child: (ctx) => ctx.spawnChild(() => new Part(""), { strategy: SupervisorStrategy.escalate }),
+    stream: (ctx) => ctx.addStream(broken(), { item: () => {} }),
+    item: (ctx) => ctx.addStream(ReadableStream.from([1]), { item: () => Promise.reject(new Error("A bad item")) }),
+  };
+  const starts = [];
+  for (const strategy of [undefined, SupervisorStrategy.resume]) {
+    await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
+    await using entities = await Entities.open(system);
+    class Whole extends Sum {
+      override started(ctx: Context<Add>): void {
+        const key = ctx.id.split("/").at(-1)!;
+        if (!begun.has(key)) losses[key]!(ctx);
+        begun.set(key, (begun.get(key) ?? 0) + 1);
+      }
+    }
+    const begun = new Map<string, number>();
+    entities.hostInMemory(Sums, (key) => new Whole(key), strategy && { strategy });
+    for (const _ of [1, 2]) {
+      for (const key of Object.keys(losses)) entities.at(Sums, key).doSend(add(1));
+      await system.clock.advance(5_000);
+    }
+    starts.push(Object.fromEntries(begun));
+  }
+  assertEquals(starts, [{ child: 2, stream: 2, item: 1 }, { child: 1, stream: 1, item: 1 }]);
+});
+
 Deno.test("an actor listed in `always` starts without a message and restarts after a failure", async () => {
   await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
   await using entities = await Entities.open(system);
