@@ -116,3 +116,14 @@ test("the overload of one remote actor leaves room for the senders to another", 
   assertEquals(await tell(at(0)).put(NO_FILE), "full");
   assertEquals(new Set(await sim.run(tellMany(1, 5_000))), new Set(["sent"]));
 });
+
+test("a healthy actor is not refused while a stuck one keeps their connection overloaded", async () => {
+  using _ = recordLog();
+  const { sim, at } = await serveFiles();
+  const tellMany = (n: number, length: number) => Promise.all(Array.from({ length }, () => tell(at(n)).put(NO_FILE)));
+  tell(at(0)).hang();
+  tellMany(0, 12_000);
+  await sim.advance(2_000);
+  assertEquals(new Set(await sim.run(tellMany(1, 12_000))), new Set(["sent", "full"]));
+  assertEquals(new Set(await sim.run(tellMany(2, 3_000))), new Set(["sent"]));
+});
