@@ -127,3 +127,11 @@ test("a healthy actor is not refused while a stuck one keeps their connection ov
   assertEquals(new Set(await sim.run(tellMany(1, 12_000))), new Set(["sent", "full"]));
   assertEquals(new Set(await sim.run(tellMany(2, 3_000))), new Set(["sent"]));
 });
+
+test("a few more files may wait behind a burst of files for the same actor", async () => {
+  const { sim, at } = await serveFiles();
+  const results = Array.from({ length: 40 }, () => tell(at(0)).put(FILE));
+  await sim.advance(1_100);
+  results.push(...Array.from({ length: 10 }, () => tell(at(0)).put(FILE)));
+  assertEquals(new Set(await sim.run(Promise.all(results))), new Set(["sent"]));
+});
