@@ -28,6 +28,7 @@ heavyTest("bursts count their buffers, and get their budget anew in a heap that 
     const [first, second] = [new BurstAllowance(clock), new BurstAllowance(clock)];
     const atFirst = first.admits(2);
     globalThis.buffer = new Uint8Array(100e6);
+    first.admits(3);
     const besideBuffer = second.admits(2);
     first.fellTo(1.5);
     const afterFall = first.admits(2);
@@ -37,4 +38,27 @@ heavyTest("bursts count their buffers, and get their budget anew in a heap that 
     console.log(JSON.stringify({ atFirst, besideBuffer, afterFall, later: second.admits(2) }));`,
   );
   assertEquals(outcome, { atFirst: true, besideBuffer: false, afterFall: false, later: true });
+});
+
+heavyTest("a cache that grows beside a stuck queue leaves later bursts their budget", async () => {
+  const outcome = await runInSmallHeap(
+    "eval",
+    `import { ActorSystem, MethodActor, tell } from "${new URL("../../../../mod.ts", import.meta.url)}";
+    import { ManualClock } from "${new URL("../../../../src/testing/manual_clock.ts", import.meta.url)}";
+    class Sink extends MethodActor {
+      put() {}
+      hang() { return new Promise(() => {}); }
+    }
+    const clock = new ManualClock();
+    const system = new ActorSystem({ clock });
+    const [stuck, healthy] = [system.spawn(() => new Sink()), system.spawn(() => new Sink())];
+    const burst = (to, length) => Promise.all(Array.from({ length }, () => tell(to).put()));
+    tell(stuck).hang();
+    burst(stuck, 11_000);
+    await clock.advance(2_000);
+    globalThis.cache = Array.from({ length: 80 }, () => Array(125_000).fill(0.5));
+    console.log(JSON.stringify([...new Set(await burst(healthy, 15_000))]));
+    Deno.exit(0);`,
+  );
+  assertEquals(outcome, ["sent"]);
 });
