@@ -31,7 +31,8 @@ interface PassTerms {
  */
 export function breakCycle(cycle: readonly Wait[], allows: (tell: Waiter) => boolean = () => true): Wait | undefined {
   const tells = cycle.filter(isForRoom).filter((tell) => allows(tell) && Overflow.of(tell.to).fits(tell));
-  const counts = tells.map((tell) => releasedOf(tell.from!) + tellsLike(tell).length);
+  const batches = tells.map(tellsLike);
+  const counts = tells.map((tell, n) => releasedOf(tell.from!) + batches[n]!.length);
   const most = counts.reduce((a, b) => Math.max(a, b), 0);
   if (tells.length > 1 && most <= SHARE_MIN) {
     // A pass outlasts its receiver's turn, or the other actors would get ahead with each tell of one handler.
@@ -43,7 +44,10 @@ export function breakCycle(cycle: readonly Wait[], allows: (tell: Waiter) => boo
   if (tell === undefined) return undefined;
   // Two producers take turns, and doubling their shares keeps the searches few.
   const share = tells.length > 1 ? 2 * most : Infinity;
-  release(tell, { rest: cycle.filter((wait) => wait !== tell), allows, share, turns: 0 });
+  // A batch keeps the cycle closed until its newest tell has room.
+  const newest = new Map<Wait, Wait>(tells.map((other, n) => [other, batches[n]!.at(-1)!]));
+  const rest = cycle.filter((wait) => wait !== tell).map((wait) => newest.get(wait) ?? wait);
+  release(tell, { rest, allows, share, turns: 0 });
   return tell;
 }
 
