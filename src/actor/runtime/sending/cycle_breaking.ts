@@ -16,8 +16,8 @@ const SHARE_MIN = MAILBOX_CAPACITY;
 
 /** Which further tells of a sender are released without another search. */
 interface PassTerms {
-  /** The other waits of a cycle with a producer. While they last, the sender's later handlers would close it too. */
-  readonly rest: readonly Wait[];
+  /** The other tells of a cycle with a producer. While one waits, the sender's later handlers would close it too. */
+  readonly rest: readonly Waiter[];
   readonly allows: (tell: Waiter) => boolean;
   /** How many tells of one handler. */
   readonly share: number;
@@ -31,8 +31,7 @@ interface PassTerms {
  */
 export function breakCycle(cycle: readonly Wait[], allows: (tell: Waiter) => boolean = () => true): Wait | undefined {
   const tells = cycle.filter(isForRoom).filter((tell) => allows(tell) && Overflow.of(tell.to).fits(tell));
-  const batches = tells.map(tellsLike);
-  const counts = tells.map((tell, n) => releasedOf(tell.from!) + batches[n]!.length);
+  const counts = tells.map((tell) => releasedOf(tell.from!) + tellsLike(tell).length);
   const most = counts.reduce((a, b) => Math.max(a, b), 0);
   if (tells.length > 1 && most <= SHARE_MIN) {
     // A pass outlasts its receiver's turn, or the other actors would get ahead with each tell of one handler.
@@ -45,8 +44,9 @@ export function breakCycle(cycle: readonly Wait[], allows: (tell: Waiter) => boo
   // Two producers take turns, and doubling their shares keeps the searches few.
   const share = tells.length > 1 ? 2 * most : Infinity;
   // A batch keeps the cycle closed until its newest tell has room.
-  const newest = new Map<Wait, Wait>(tells.map((other, n) => [other, batches[n]!.at(-1)!]));
-  const rest = cycle.filter((wait) => wait !== tell).map((wait) => newest.get(wait) ?? wait);
+  const rest = cycle.filter(isForRoom).filter((other) => other !== tell).map((other) =>
+    tellsLike(other).at(-1) ?? other
+  );
   release(tell, { rest, allows, share, turns: 0 });
   return tell;
 }
@@ -60,7 +60,7 @@ export function tellsLike({ from, to }: Waiter): Waiter[] {
 function release(tell: Waiter, { rest, allows, share, turns }: PassTerms): void {
   const from = tell.from!;
   const turn = from.mailbox.taken;
-  const isStillCycle = (): boolean => rest.some(isForRoom) && !rest.some(({ isDone }) => isDone);
+  const isStillCycle = (): boolean => rest.some(({ isDone }) => !isDone);
   Overflow.of(tell.to).release(tellsLike(tell).filter(allows), {
     sender: from,
     lastTurn: tell.to.mailbox.taken + turns,

@@ -306,13 +306,15 @@ test("two producers that tell each other both finish", async () => {
 
 test("the results of a batch of jobs need no further search while that batch waits", async () => {
   await using stage = new Stage();
-  const [boss, worker] = [await stage.spawn("batch-boss"), await stage.spawn("batch-worker")];
+  const boss = await stage.spawn("batch-boss");
+  const [parser, writer] = [await stage.spawn("batch-parser"), await stage.spawn("batch-writer")];
   const overflow = Overflow.of(cellOf(boss)!);
   const release = overflow.release.bind(overflow);
   const counts = { results: 0, searches: 0 };
   overflow.release = (tells, pass) => (counts.searches++, release(tells, pass));
-  const job = act(() => boss.doSend(act(() => counts.results++)));
-  boss.doSend(act(() => Promise.all(Array.from({ length: 8_000 }, () => worker.doSend(job)))));
+  const write = act(() => boss.doSend(act(() => counts.results++)));
+  const job = act(() => writer.doSend(write));
+  boss.doSend(act(() => Promise.all(Array.from({ length: 8_000 }, () => parser.doSend(job)))));
   await stage.clock.settle();
   assertEquals(counts, { results: 8_000, searches: 1 });
 });
