@@ -216,3 +216,17 @@ test("a loop of tells to itself delays a close by half of the timeout at most", 
   await run(stage, closedAt);
   assertLess(await closedAt, 5_200);
 });
+
+test("a shutdown does not take an actor for a loop that tells itself once for each item of a backlog", async () => {
+  await using stage = new Stage();
+  const [second, first] = [await stage.spawn("second"), await stage.spawn("first")];
+  let stored = 0;
+  const store = act((ctx) => ctx.sleep(20).then(() => stored++));
+  const item = act((ctx) => ctx.sleep(20).then(() => ctx.address.trySend(store)));
+  const sink = await stage.spawn("sink");
+  const forward = act((ctx) => ctx.sleep(20).then(() => sink.trySend(item)));
+  const take = act((ctx) => ctx.sleep(20).then(() => ctx.address.trySend(forward)));
+  for (let n = 0; n < 60; n++) first.trySend(act((ctx) => ctx.sleep(100).then(() => second.trySend(take))));
+  await run(stage, stage.system.shutdown());
+  assertEquals(stored, 60);
+});
