@@ -87,3 +87,25 @@ test("an interval keeps running for work that it has not begun", async () => {
   });
   assertEquals(ticks, 95);
 });
+
+test("an interval that tells a child keeps no actor alive, even if it is much shorter than the timeout", async () => {
+  const { seconds } = await endOf("itself", (ctx) => {
+    const child = ctx.spawnChild(() => new Scripted());
+    ctx.runInterval(30, act(() => child.trySend(act((ctx) => ctx.sleep(15)))));
+  });
+  assertEquals(seconds, 1);
+});
+
+test("a message ends the pause of intervals before its handler has ended", async () => {
+  let waitedMs = Infinity;
+  await endOf("itself", (ctx) => {
+    let onTick = () => {};
+    ctx.spawnChild(() => new Scripted()).trySend(act((ctx) => void ctx.runInterval(10, act(() => onTick()))));
+    ctx.runInterval(700, act(() => ctx.now < 1_000 && ctx.pipeToSelf(pause(ctx, 5_000), () => nothing)));
+    const awaitTick = act(() =>
+      new Promise<void>((resolve) => onTick = resolve).then(() => waitedMs = ctx.now - 1_105)
+    );
+    pause(ctx, 1_105).then(() => ctx.address.trySend(awaitTick));
+  });
+  assertEquals(waitedMs, 5);
+});
