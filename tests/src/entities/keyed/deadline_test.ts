@@ -5,6 +5,7 @@ import { ActorSystem, ask, type ContextOf, LateReply, MethodActor, replyStream, 
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { Simulation } from "../../../../src/testing/mod.ts";
+import { Delay } from "../../../../src/base/waiting/delay.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 
@@ -177,6 +178,40 @@ test("entities.close() aborts the ctx.stopping of its keys before it waits for s
   assertEquals(await durationOf(() => poll), 0);
   await sim.run(closed);
 });
+
+class OrderLog {
+  placed(): void {}
+}
+class Order extends DurableMethodActor<OrderLog> {
+  place(): void {
+    this.persist({ type: "placed" });
+  }
+}
+const Orders = entity<Order>("order");
+
+for (const sender of ["step", "projection"]) {
+  test(`system.shutdown() takes the tell of a ${sender} to an ordinary actor that has a backlog`, async () => {
+    const { sim, start, durationOf, done, Worker } = cluster();
+    const { system, entities } = await start("a");
+    const worker = system.spawn(() => new Worker());
+    const mail = async () => {
+      await new Delay(system.clock, 1_000).over;
+      await tell(worker).work({ ms: 0 });
+    };
+    const Mails = workflow("mail", (_: void, { step }) => step("send", mail));
+    entities.host(Mails);
+    if (sender === "step") await sim.run(entities.at(Mails, "a").start());
+    else {
+      entities.host(Orders, () => new Order(new OrderLog()));
+      await sim.run(ask(entities.at(Orders, "a")).place());
+      entities.project("mails", Orders, OrderLog, mail);
+    }
+    await sim.advance(500);
+    for (let n = 0; n < 20; n++) tell(worker).work({ ms: 100 });
+    await durationOf(() => system.shutdown());
+    assertEquals(done.filter((what) => what === "work").length, 21);
+  });
+}
 
 test("system.shutdown() runs the hooks of ordinary actors although the store hangs", async () => {
   using _log = recordLog();
