@@ -9,6 +9,7 @@ import { test } from "../support/pure.ts";
 import { recordLog } from "../support/recorded_log.ts";
 import { act, type Do, Scripted, Stage } from "../support/scripted.ts";
 import { Simulation } from "../../src/testing/mod.ts";
+import { KeyedCore } from "../../src/entities/keyed/core.ts";
 import { Delay } from "../../src/base/waiting/delay.ts";
 
 class Ledger extends MethodActor {
@@ -229,4 +230,16 @@ test("a shutdown does not take an actor for a loop that tells itself once for ea
   for (let n = 0; n < 60; n++) first.trySend(act((ctx) => ctx.sleep(100).then(() => second.trySend(take))));
   await run(stage, stage.system.shutdown());
   assertEquals(stored, 60);
+});
+
+test("entities that own their system run the hooks of its actors, although their store does not close", async () => {
+  await using stage = new Stage();
+  let savedAt = Infinity;
+  await stage.spawn("a", {
+    stopped: () => new Delay(stage.clock, 1_000).over.then(() => void (savedAt = stage.clock.now())),
+  });
+  const core = await KeyedCore.open(stage.system, {});
+  const parts = { disposeAsync: () => new Delay(stage.clock, 11_000).over.then(() => {}) };
+  await run(stage, core.close({ timeoutMs: 10_000, parts }));
+  assertLess(savedAt, 10_000);
 });

@@ -12,6 +12,7 @@ import {
 } from "../../../../mod.ts";
 import { type DurableEvent, Entities, entity, type EntityRef, MemoryStore } from "../../../../src/durable/mod.ts";
 import { RELEASED_TELLS_MAX } from "../../../../src/sharding/limits.ts";
+import { Delay } from "../../../../src/base/waiting/delay.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Nodes } from "../nodes.ts";
@@ -205,4 +206,59 @@ Deno.test("a released tell that is lost is reported as a failed delivery, and no
     failed: events.filter(({ kind }) => kind === "delivery-failed").length,
     logged: log.records.filter(({ code }) => code === "tells-dropped").length,
   }, { result: "sent", moved: 0, failed: 1, logged: 0 });
+});
+
+/** Takes the time that its message says, and then tells the key of another kind. */
+function relayOf(nodes: Nodes, entities: Entities, handled: string[] = []) {
+  return class Relay extends Actor<Work & { readonly name?: string }> {
+    async work({ ms, next, times = 1, nextMs = 0, name = "" }: Work & { readonly name?: string }): Promise<void> {
+      if (ms > 0) await new Delay(nodes.clock, ms).over;
+      if (next === undefined) return void handled.push(name);
+      const to = entities.at(entity<Work & { readonly name: string }>(next), "key");
+      for (let n = 0; n < times; n++) await to.doSend({ type: "work", ms: nextMs, name });
+    }
+  };
+}
+
+Deno.test("the tells of a key's next actor come after those that its predecessor has sent in the move", async () => {
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
+  const handled: string[] = [];
+  const Senders = entity<Work & { readonly name?: string }>("sender");
+  const host = (kind: typeof Senders) => (entities: Entities) =>
+    entities.hostInMemory(kind, () => new (relayOf(nodes, entities, handled))(), { capacity: 1 });
+  const a = await nodes.start("a", host(Senders));
+  await nodes.start("sink", host(entity("sink")));
+  await nodes.run(a.at(Senders, "key").send({ type: "work", ms: 0, next: "sink", name: "first" }));
+  const b = await nodes.start("b", host(Senders));
+  await nodes.clock.advance(100);
+  a.at(Senders, "key").trySend({ type: "work", ms: 100, next: "sink", times: 20, name: "old" });
+  const closed = a.close();
+  await nodes.clock.advance(50);
+  b.at(Senders, "key").trySend({ type: "work", ms: 0, next: "sink", name: "new" });
+  await nodes.clock.advance(49);
+  // Only the tells of the predecessor are slow.
+  nodes.network.latencyMs = 300;
+  await nodes.clock.advance(1);
+  nodes.network.latencyMs = 2;
+  await nodes.run(closed);
+  await nodes.clock.advance(5_000);
+  assertEquals(handled, ["first", ...Array(20).fill("old"), "new"]);
+});
+
+Deno.test("a tell that has waited for its shard is released if it closes a cycle of full mailboxes", async () => {
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
+  const handled: string[] = [];
+  const [X, Y] = [entity<Work>("x"), entity<Work>("y")];
+  const a = await nodes.start("a", () => {});
+  const Relay = relayOf(nodes, a, handled);
+  a.hostInMemory(X, () => new Relay(), { capacity: 1 });
+  await nodes.run(a.at(X, "key").send(IDLE));
+  for (const [kind, next] of [[Y, "x"], [X, "y"]] as const) {
+    a.at(kind, "key").doSend({ ...IDLE, next });
+    a.at(kind, "key").doSend(IDLE);
+  }
+  await nodes.clock.advance(100);
+  a.hostInMemory(Y, () => new Relay(), { capacity: 1 });
+  await nodes.clock.advance(10_000);
+  assertEquals(handled.length, 5);
 });
