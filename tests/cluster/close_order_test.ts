@@ -162,34 +162,18 @@ Deno.test("entities.close() drops the backlog of its own system that outlasts th
   assertLess(checkout.charged, 20);
 });
 
-test("entities.close() does not wait for the subscription of an ordinary actor that uses ctx.stopping", async () => {
+test("entities.close() waits for the late reply of an ordinary actor, and does not abort its ctx.stopping", async () => {
   await using stage = new Stage();
   const entities = await Entities.open(stage.system);
-  const late = new LateReply<string>();
-  const poll = (await stage.spawn("news")).send(act((ctx) => {
-    ctx.stopping.addEventListener("abort", () => late.resolve("stopping"));
+  const reply = (await stage.spawn("desk")).send(act((ctx) => {
+    const [late, { stopping }] = [new LateReply<boolean>(), ctx];
+    stage.clock.schedule(300, () => late.resolve(stopping.aborted));
     return late;
   }));
   await stage.clock.settle();
-  const closedAt = entities.close({ timeout: Infinity }).then(() => stage.clock.now());
-  await stage.clock.advance(1_000);
-  assertEquals({ ms: await closedAt, isOpen: late.isWanted }, { ms: 0, isOpen: true });
-  await stage.system.shutdown();
-  assertEquals(await poll, "stopping");
-});
-
-test("entities.close() waits for the pipe of an ordinary actor that uses ctx.stopping", async () => {
-  await using stage = new Stage();
-  const entities = await Entities.open(stage.system);
-  const addr = await stage.spawn("news");
-  await addr.send(act((ctx) => {
-    const delay = new Delay(stage.clock, 300);
-    ctx.stopping.addEventListener("abort", delay.end);
-    ctx.pipeToSelf(delay.over, () => act(() => {}));
-  }));
   const closedAt = entities.close().then(() => stage.clock.now());
   await run(stage, closedAt);
-  assertEquals(await closedAt, 300);
+  assertEquals({ ms: await closedAt, isAborted: await reply }, { ms: 300, isAborted: false });
 });
 
 test("a shutdown with open entities refuses the tells of a loop that feeds a backlog", async () => {
