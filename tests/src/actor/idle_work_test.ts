@@ -95,6 +95,15 @@ test("an interval that tells a child keeps no actor alive, even if it is much sh
   assertEquals(seconds, 1);
 });
 
+test("an interval keeps no actor alive if each tick is followed by the work of a child", async () => {
+  const { seconds } = await endOf("itself", (ctx) => {
+    const child = ctx.spawnChild(() => new Scripted());
+    child.trySend(act((ctx) => void ctx.runInterval(50, act(() => ctx.sleep(5)))));
+    ctx.runInterval(50, nothing);
+  });
+  assertEquals(seconds, 1);
+});
+
 test("a heartbeat keeps running beside the long work of another interval", async () => {
   let beats = 0;
   await endOf("itself", (ctx) => {
