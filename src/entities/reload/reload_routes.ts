@@ -88,7 +88,7 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
 
   project(args: ProjectionArgs): Projection {
     const { name } = args;
-    const projection = this.#install(`start the projection "${name}"`, (target) => target.project(args)) ??
+    const projection = this.#install(`start the projection "${name}"`, ({ core }) => core.project(args)) ??
       stoppedProjection(name);
     return this.#openStore.projectionFor?.(projection) ?? projection;
   }

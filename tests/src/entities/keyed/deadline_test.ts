@@ -213,6 +213,22 @@ for (const sender of ["step", "projection"]) {
   });
 }
 
+test("system.shutdown() refuses a loop that feeds a backlog, also beside a step and a projection", async () => {
+  const { sim, start, durationOf, done, Worker, Jobs } = cluster();
+  const { system, entities } = await start("a");
+  entities.host(Orders, () => new Order(new OrderLog()));
+  entities.project("idle", Orders, OrderLog, () => {});
+  await sim.run(entities.at(Jobs, "a").start(6_000));
+  const worker = system.spawn(() => new Worker());
+  let sent = 0;
+  const feeding = (async () => {
+    while (await tell(worker).work({ ms: 15 }) === "sent") sent++;
+  })();
+  await sim.advance(100);
+  await durationOf(() => Promise.all([system.shutdown(), feeding]));
+  assertEquals(done.filter((what) => what === "work").length, sent);
+});
+
 test("system.shutdown() runs the hooks of ordinary actors although the store hangs", async () => {
   using _log = recordLog();
   const { sim, start, durationOf, done, Saver, Reports } = cluster();
