@@ -80,6 +80,8 @@ Deno.test("by default, an in-memory actor is replaced once it has lost a child o
   const losses: Record<string, (ctx: Context<Add>) => unknown> = {
     child: (ctx) => ctx.spawnChild(() => new Part(""), { strategy: SupervisorStrategy.escalate }),
     stream: (ctx) => ctx.addStream(broken(), { item: () => {} }),
+    end: (ctx) => ctx.addStream(ReadableStream.from([]), { item: () => {}, finished: () => Promise.reject("Over") }),
+    notice: (ctx) => ctx.spawnChild(() => new Part("")),
     item: (ctx) => ctx.addStream(ReadableStream.from([1]), { item: () => Promise.reject(new Error("A bad item")) }),
   };
   const starts = [];
@@ -92,6 +94,9 @@ Deno.test("by default, an in-memory actor is replaced once it has lost a child o
         if (!begun.has(key)) losses[key]!(ctx);
         begun.set(key, (begun.get(key) ?? 0) + 1);
       }
+      override terminated({ reason }: { reason: string }): void {
+        if (reason === "failed") throw new Error("The part is gone");
+      }
     }
     const begun = new Map<string, number>();
     entities.hostInMemory(Sums, (key) => new Whole(key), strategy && { strategy });
@@ -101,7 +106,13 @@ Deno.test("by default, an in-memory actor is replaced once it has lost a child o
     }
     starts.push(Object.fromEntries(begun));
   }
-  assertEquals(starts, [{ child: 2, stream: 2, item: 1 }, { child: 1, stream: 1, item: 1 }]);
+  assertEquals(starts, [{ child: 2, stream: 2, end: 2, notice: 2, item: 1 }, {
+    child: 1,
+    stream: 1,
+    end: 1,
+    notice: 1,
+    item: 1,
+  }]);
 });
 
 Deno.test("an actor listed in `always` starts without a message and restarts after a failure", async () => {
