@@ -98,8 +98,8 @@ test("an interval that tells a child keeps no actor alive, even if it is much sh
 test("an interval keeps no actor alive if each tick is followed by the work of a child", async () => {
   const { seconds } = await endOf("itself", (ctx) => {
     const child = ctx.spawnChild(() => new Scripted());
-    child.trySend(act((ctx) => void ctx.runInterval(50, act(() => ctx.sleep(5)))));
-    ctx.runInterval(50, nothing);
+    child.trySend(act((ctx) => void ctx.runInterval(30, act(() => ctx.sleep(15)))));
+    ctx.runInterval(30, nothing);
   });
   assertEquals(seconds, 1);
 });
