@@ -11,7 +11,7 @@ function unused(): never {
 const double: Context<never> = {
   ...{ id: "/spool", now: 0, restarts: 0, children: [], signal: AbortSignal.abort(), address: null!, system: null! },
   ...{ stop: unused, spawnChild: unused, stopChild: unused, sleep: unused, runLater: unused, runInterval: unused },
-  ...{ addStream: unused, pipeToSelf: unused, watch: unused, unwatch: unused },
+  ...{ addStream: unused, pipeToSelf: unused, watch: unused, unwatch: unused, stopping: AbortSignal.abort() },
 };
 class Spool extends MethodActor {
   override stopped(ctx: Context<never>, flushes = true): void {

@@ -1,14 +1,13 @@
-// The manual's remedies for what a restart can lose, in virtual time. Each test also runs the program
-// without its remedy, to show that the limit still exists.
+// The manual's remedy for a batch of tells in a group restart, in virtual time.
 
-import { assertEquals, assertGreater } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { type Addr, type Context, SupervisorStrategy } from "../../../mod.ts";
 import { test } from "../../support/pure.ts";
 import { act, boom, type Do, parentOf, Stage } from "../../support/scripted.ts";
 
 const restart = SupervisorStrategy.restart(3, 10_000);
 
-test("no ask times out in a group restart if started leaves its batch of tells to a handler", async () => {
+test("no ask times out in a group restart beside a batch of tells from started or from a handler", async () => {
   const timeoutsOf = async (place: "started" | "handler") => {
     await using stage = new Stage();
     let timeouts = 0;
@@ -26,6 +25,6 @@ test("no ask times out in a group restart if started leaves its batch of tells t
     await stage.clock.advance(20_000);
     return timeouts;
   };
-  assertGreater(await timeoutsOf("started"), 0);
+  assertEquals(await timeoutsOf("started"), 0);
   assertEquals(await timeoutsOf("handler"), 0);
 });
