@@ -104,6 +104,17 @@ test("an interval keeps no actor alive if each tick is followed by the work of a
   assertEquals(seconds, 1);
 });
 
+test("an actor that is nearly always in a tick stops soon after its child's timer has fired", async () => {
+  const ticks: Do[] = [act((ctx) => ctx.sleep(99)), act((ctx) => ctx.pipeToSelf(ctx.sleep(99), () => nothing))];
+  for (const tick of ticks) {
+    const { seconds } = await endOf("itself", (ctx) => {
+      ctx.spawnChild(() => new Scripted()).trySend(act((ctx) => void ctx.runLater(1_150, nothing)));
+      ctx.runInterval(100, tick);
+    });
+    assertEquals(seconds, 1);
+  }
+});
+
 test("a heartbeat keeps running beside the long work of another interval", async () => {
   let beats = 0;
   await endOf("itself", (ctx) => {

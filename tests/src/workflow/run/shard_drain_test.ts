@@ -104,7 +104,7 @@ for (const queue of [{ concurrency: 3 }, { limit: 3 }, { groupLimit: 3 }, { conc
     using _parking = "limit" in queue ? parkAll() : undefined;
     const old = await fleet.replica("old");
     await fleet.add(old, [LONG], [20_000]);
-    // Jobs of different groups may begin in any order, and the long one must have the only permit.
+    // Jobs that are admitted together may begin in any order, and the long one must have the only permit.
     await fleet.clock.advance(100);
     await fleet.add(old, [NEAR[0]!, NEAR[1]!, FAR[0]!], [20]);
     const next = await fleet.replace(old);
