@@ -115,6 +115,14 @@ test("an actor that is nearly always in a tick stops soon after its child's time
   }
 });
 
+test("an actor with two intervals stops after the second tick", async () => {
+  // The period is that of the regular checks, so each of those meets a tick.
+  const { seconds } = await endOf("itself", (ctx) => {
+    for (const _ of [1, 2]) ctx.runInterval(61.8, act((ctx) => ctx.sleep(20)));
+  });
+  assertEquals(seconds, 1);
+});
+
 test("a heartbeat keeps running beside the long work of another interval", async () => {
   let beats = 0;
   await endOf("itself", (ctx) => {
