@@ -28,7 +28,7 @@ jobs:
           fetch-depth: 0 # Some tests check out earlier releases.
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npx -y deno@2.9.6 task ${{ matrix.task }}
 
   # The oldest and the latest Deno that the README promises. Some checks, such as those of TLS, depend on the runtime.
@@ -45,7 +45,7 @@ jobs:
           fetch-depth: 0 # Some tests check out earlier releases.
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npx -y deno@${{ matrix.deno }} task test
       - if: ${{ !cancelled() }}
         run: npx -y deno@${{ matrix.deno }} task test:slow heavy

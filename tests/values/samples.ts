@@ -40,7 +40,7 @@ class Decimal {
 
 const LOOKALIKE = '{"$Date":"2020-01-01T00:00:00.000Z","$$":["$",{"$class Money":1}],"__proto__":{"$Set":[]}}';
 
-/** Node.js 24 has no Temporal. */
+/** Not every runtime has Temporal. */
 const TEMPORAL: Record<string, () => unknown> = typeof Temporal === "undefined" ? {} : {
   "Temporal": () => [
     Temporal.Instant.from("2020-01-01T00:00:00.000000001Z"),

@@ -5,7 +5,7 @@
  */
 
 /** The oldest versions that are tested. */
-export const RUNTIMES = "Deno 2.9, Node.js 24 or Bun 1.5";
+export const RUNTIMES = "Deno 2.9, Node.js 26 or Bun 1.5";
 
 /** Throws where the runtime lacks something that every actor needs. */
 export function checkRuntime(): void {

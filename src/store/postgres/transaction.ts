@@ -5,7 +5,6 @@
  * @module
  */
 
-import { base64Of } from "../../values/built_ins.ts";
 import { inSchema } from "./schema/schema_name.ts";
 
 /**
@@ -168,5 +167,5 @@ function rawRunnerOf(given: Transaction): (sql: string) => PromiseLike<unknown> 
 /** Encodes a string as a base64 SQL expression, so that no client or `inSchema` can misread its content. */
 export function literal(text: string | undefined): string {
   if (text === undefined) return "null";
-  return `convert_from(decode('${base64Of(new TextEncoder().encode(text))}', 'base64'), 'UTF8')`;
+  return `convert_from(decode('${new TextEncoder().encode(text).toBase64()}', 'base64'), 'UTF8')`;
 }

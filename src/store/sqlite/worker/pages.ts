@@ -20,39 +20,11 @@ const BATCH_ROWS_MAX = 250;
 /** A row whose value exceeds this size is fetched on its own. */
 const LARGE_BYTES = 16_384;
 
-/** Whether the runtime binds `?1` by position. Node.js before 24.7 takes it for a name. */
-let bindsNumberedParameters: boolean | undefined;
-
 /** Prepares a statement that returns rows as arrays. */
 export function prepareRows(database: DatabaseSync, sql: string): Prepared {
-  bindsNumberedParameters ??= canBindNumbers(database);
-  if (bindsNumberedParameters) return prepareArrays(database, sql);
-  const positions: number[] = [];
-  const unnumbered = sql.replaceAll(/\?(\d*)/g, (_, number: string) => {
-    positions.push(Number(number) || Math.max(0, ...positions) + 1);
-    return "?";
-  });
-  const statement = prepareArrays(database, unnumbered);
-  const ordered = (parameters: SqliteRow): SqliteRow => positions.map((position) => parameters[position - 1]!);
-  return {
-    run: (...parameters) => statement.run(...ordered(parameters)),
-    all: (...parameters) => statement.all(...ordered(parameters)),
-  };
-}
-
-function prepareArrays(database: DatabaseSync, sql: string): Prepared {
   const statement = database.prepare(sql) as unknown as Prepared & { setReturnArrays(enabled: boolean): void };
   statement.setReturnArrays(true);
   return statement;
-}
-
-function canBindNumbers(database: DatabaseSync): boolean {
-  try {
-    database.prepare("select ?1").all(1);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /**
