@@ -38,3 +38,22 @@ Deno.test("neither a double click nor a repeated key approves the next refund", 
   await page.locator("#lines", { hasText: "That is all." }).waitFor();
   assert.equal(server.output.match(/Running refund/g)?.length, 2);
 });
+
+Deno.test("a user named Zoë double-clicks Send, and gets one answer and no error", async () => {
+  await using stack = new AsyncDisposableStack();
+  const folder = stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }));
+  const server = stack.use(new Server(`${folder}/agent.db`));
+  await server.restart();
+  await using browser = await launchBrowser();
+  const page = await browser.newPage();
+  await page.goto(`http://127.0.0.1:${server.port}/?name=Zoë`);
+  await page.$eval("#problem", (problem) => {
+    const keep = () => problem.dataset.seen = (problem.dataset.seen ?? "") + problem.textContent;
+    new MutationObserver(keep).observe(problem, { childList: true });
+  });
+  await page.dblclick("#say button");
+
+  await page.locator("#call", { hasText: "refund" }).waitFor();
+  assert.equal(await page.getAttribute("#problem", "data-seen") ?? "", "");
+  assert.equal((await page.innerText("#lines")).match(/^user:/gm)?.length, 1);
+});

@@ -13,9 +13,9 @@ export const Answers: WorkflowWithCode<string, void> = workflow("answer", (quest
 
 const OPENINGS = ["A good question.", "Let me think.", "Here is what I know."];
 const BODY = "These words come from a step of a workflow, and each is stored before you see it. So you can reload " +
-  "this page now, and the answer goes on. You can also stop the server with Ctrl-C, or kill it, and start it again. " +
-  "The step then runs a second time. A model would word its second answer differently, so the page drops the first " +
-  "half and shows the new one. Nothing is doubled, and nothing is lost. That is all.";
+  "this page now, and the answer goes on. After Ctrl-C, the server finishes it first. But if you kill the server " +
+  "with kill -9, and start it again, the step runs a second time. A model would word its second answer differently, " +
+  "so the page drops the first half and shows the new one. That is all.";
 
 /** Like a real model, it words its answer differently each time. */
 function model(question: string): ReadableStream<string> {

@@ -210,6 +210,46 @@ export const CHAT_CHECKS: readonly Check[] = [
     },
   },
   {
+    name: "chat demo: the page tries no WebSocket, lists a user with two tabs once, and refuses a blank message",
+    async run({ page }) {
+      await using demo = new Demo();
+      await demo.launch();
+      const ada = await page.context().newPage();
+      let sockets = 0;
+      ada.on("websocket", () => sockets++);
+      await open(ada, `${demo.url}?name=Ada`);
+      const secondTab = await open(await page.context().newPage(), `${demo.url}?name=Ada`);
+      await secondTab.locator("#say input").fill("Hel");
+      await ada.locator("#present", { hasText: "typing" }).waitFor();
+      assertEquals(await ada.locator("#present").textContent(), "Here: Ada (typing)");
+      await submit(ada, "say", "  ");
+      assertEquals(await chatOf(ada), { lines: [], pending: [], input: "", problem: "Write something first." });
+      assertEquals(sockets, 0);
+    },
+  },
+  {
+    name: "chat demo: a tab with an unsent message warns before it closes, but not before a change of room",
+    async run({ page }) {
+      await using demo = new Demo();
+      await demo.launch();
+      const ada = await page.context().newPage();
+      await using relay = await relayFor(ada, demo);
+      await open(ada, `${demo.url}?name=Ada`);
+      let warnings = 0;
+      ada.on("dialog", (dialog) => {
+        warnings++;
+        return dialog.accept();
+      });
+      await relay.cut();
+      await submit(ada, "say", "Unsent");
+      await ada.getByRole("link", { name: "films" }).click();
+      await ada.locator("#room", { hasText: "films" }).click();
+      assertEquals(warnings, 0);
+      await Promise.all([ada.waitForEvent("close"), ada.close({ runBeforeUnload: true })]);
+      assertEquals(warnings, 1);
+    },
+  },
+  {
     name: "chat demo: any name in the URL can chat and ask",
     async run({ page }) {
       await using demo = new Demo();
@@ -217,7 +257,7 @@ export const CHAT_CHECKS: readonly Check[] = [
       const tab = await page.context().newPage();
       const names = {
         "José": /^José$/,
-        "李明&http": /^李明$/,
+        "李明": /^李明$/,
         "Anne-Marie O'Neil": /^Anne-Marie O'Neil$/,
         "AC/DC%00": /^AC DC$/,
         ["🎬".repeat(100)]: /^(🎬){30}$/u,

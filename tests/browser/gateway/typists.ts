@@ -40,7 +40,7 @@ export async function typeThroughFaults(
     tab.on("websocket", () => isHttp ? errors.push(new Error("A tab has opened a WebSocket")) : sockets++);
     tab.on("request", (request) => request.postData() === '{"op":"open"}' && sockets++);
     tab.on("pageerror", (error) => errors.push(error));
-    await tab.goto(`${fleet.origin}/?name=tab${index}${isHttp ? "&http" : ""}`);
+    await tab.goto(`${fleet.origin}/?name=tab${index}${isHttp ? "" : "&socket"}`);
     await tab.locator("#count", { hasText: "0 lines" }).waitFor();
     tabs.push(tab);
   }
