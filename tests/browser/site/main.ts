@@ -151,6 +151,15 @@ Deno.test("the published site", async (t) => {
     const box = (await phone.page.locator(".api-link + table td[data-heading=default]").first().boundingBox())!;
     assertGreaterOrEqual(PHONE.viewport.width, box.x + box.width);
   });
+
+  await t.step("the tables of limits fit a phone", async () => {
+    for (const name of ["limits", "known_limits"]) {
+      await using phone = await visit(browser, `${site}guide/reference/${name}.html`, PHONE);
+      const tables = phone.page.locator(".vp-doc table");
+      const overflows = await tables.evaluateAll((all) => all.map((table) => table.scrollWidth - table.clientWidth));
+      assertEquals(new Set(overflows), new Set([0]), name);
+    }
+  });
 });
 
 async function launch(): Promise<Browser> {
@@ -269,6 +278,17 @@ async function checkRunButton(t: Deno.TestContext, browser: Browser, site: strin
     await program.getByRole("status").getByText("Finished.").waitFor();
   });
 
+  await t.step("an undo after Reset leaves the original program", async () => {
+    const textbox = program.getByRole("textbox");
+    const text = await textbox.innerText();
+    await textbox.press("Control+Home");
+    await home.page.keyboard.press("Shift+ArrowDown");
+    await home.page.keyboard.type("x\n");
+    await program.getByRole("button", { name: "Reset" }).click();
+    for (let undos = 0; undos < 3; undos++) await textbox.press("Control+z");
+    assertEquals(await textbox.innerText(), text);
+  });
+
   await t.step("console.table, dir, a failed assert and format specifiers are shown", async () => {
     const code = `console.table([{ a: 1 }]); console.dir({ b: 2 }); console.log("%c%i%%", "color: red", 3.5);
       console.assert(false, "no %s", "tea");`;
@@ -373,6 +393,7 @@ async function checkSearches(t: Deno.TestContext, browser: Browser, site: string
       "log every message": "log-every-message",
       "pin a key to a node": "pin-a-key",
       "state-lost": "log.html#state-lost",
+      "StrictContext": "changelog",
     };
     for (const [query, page] of Object.entries(answers)) {
       await using home = await visit(browser, site);

@@ -24,7 +24,7 @@ export const RunnableProgram = defineComponent((_props, { slots }) => {
   const status = ref(INVITATION);
   const isEdited = ref(false);
   const code = (): HTMLElement => element.value!.querySelector("code")!;
-  let original = "";
+  let original: Node;
   let timer: ReturnType<typeof setTimeout> | undefined;
 
   function stop(reason: string): void {
@@ -56,7 +56,8 @@ export const RunnableProgram = defineComponent((_props, { slots }) => {
   function reset(): void {
     stop(INVITATION);
     output.value = [];
-    code().innerHTML = original;
+    // The browser's undo history refers to the edited element, so an undo must not find that in the page.
+    code().replaceWith(original.cloneNode(true));
     isEdited.value = false;
     // The Reset button disappears, and the focus would leave this program, whose keys would then do nothing.
     element.value!.querySelector<HTMLElement>(".run")!.focus();
@@ -74,12 +75,12 @@ export const RunnableProgram = defineComponent((_props, { slots }) => {
   }
 
   onMounted(() => {
-    original = code().innerHTML;
     const attributes = { role: "textbox", "aria-label": "Program", spellcheck: "false", autocapitalize: "off" };
     for (const [name, value] of Object.entries(attributes)) code().setAttribute(name, value);
     code().setAttribute("contenteditable", "plaintext-only");
     // Firefox before 136 does not know that value.
     if (!code().isContentEditable) code().setAttribute("contenteditable", "true");
+    original = code().cloneNode(true);
   });
   onUnmounted(() => stop(""));
 
