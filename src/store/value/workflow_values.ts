@@ -6,12 +6,14 @@
  */
 
 import { warnOfArrayLoss } from "../../values/array_fields.ts";
-import type { EncodeOptions } from "../../values/encode.ts";
+import { type EncodeOptions, textOfValue } from "../../values/encode.ts";
 import { asFields } from "../../values/fallbacks.ts";
 import { inOlderForm, OLDER_FORM, valueOfOlderForm } from "../../values/older_form.ts";
 import { trimmingErrors } from "../../values/trimmed_errors.ts";
+import { ValueTooLongError } from "../../values/value_error.ts";
 import { RESULT_LENGTH_MAX } from "../limits.ts";
-import { decode, encode } from "../../keyed/value/storable.ts";
+import { VALUE_LENGTH_MAX } from "../../keyed/limits.ts";
+import { decode, storeError } from "../../keyed/value/storable.ts";
 
 export { isEqual } from "../../keyed/value/storable.ts";
 
@@ -56,14 +58,25 @@ function asFieldsOrQueryResult(part: unknown): unknown {
 }
 
 function storedForm(value: unknown, what: string, options: EncodeOptions): string | undefined {
-  const text = encode(value, what, options);
+  let text: string | undefined;
+  try {
+    // The codec gives up only far above the limit, so that most errors can name the exact size.
+    text = textOfValue(value, { lengthMax: VALUE_LENGTH_MAX, ...options });
+  } catch (error) {
+    throw error instanceof ValueTooLongError ? sizeError(what, `at least ${error.length}`) : storeError(error, what);
+  }
   return checkSize(text && inOlderForm(text), what);
 }
 
 /** Returns the text, or throws a `RangeError` if it is too long for a history. */
 export function checkSize<T extends string | undefined>(text: T, what: string): T {
   if (text === undefined || text.length <= RESULT_LENGTH_MAX) return text;
-  throw new RangeError(`Cannot store ${what} of ${text.length} characters: the limit is ${RESULT_LENGTH_MAX}`);
+  throw sizeError(what, `${text.length}`);
+}
+
+function sizeError(what: string, length: string): RangeError {
+  const remedy = "Store the data elsewhere, and pass its id";
+  return new RangeError(`Cannot store ${what} of ${length} characters: the limit is ${RESULT_LENGTH_MAX}. ${remedy}`);
 }
 
 /** The reason to store for a cancel or a termination. */

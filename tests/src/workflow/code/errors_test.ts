@@ -56,7 +56,12 @@ test("invalid arguments and results in a workflow fail with an error that gives 
     ],
     [
       () => Promise.resolve("x".repeat(2_000_000)),
-      "Cannot store its result of 2000002 characters: the limit is 1048576",
+      "Cannot store its result of 2000002 characters: the limit is 1048576. Store the data elsewhere, and pass its id",
+    ],
+    [
+      () => Promise.resolve("x".repeat(20_000_000)),
+      "Cannot store its result of at least 20000000 characters: the limit is 1048576. " +
+      "Store the data elsewhere, and pass its id",
     ],
   ];
   for (const [code, error] of cases) {
@@ -163,7 +168,8 @@ test("an error between steps or an unserializable result holds the workflow and 
     ],
     [
       async (_, { step }) => await step("a", () => "x".repeat(10_000_000)),
-      'held: Cannot store the result of "a" of 10000002 characters: the limit is 1048576',
+      'held: Cannot store the result of "a" of 10000002 characters: the limit is 1048576' +
+      ". Store the data elsewhere, and pass its id",
     ],
     [async (_, { step }) => {
       await step("a", () => 1, {

@@ -193,7 +193,11 @@ test("an actor's ctx.start() enforces the size limit, and honors a cancel that a
   await live(adder, async (job, clock, entities) => {
     entities.host(Starters, () => new Starter({ n: 0 }));
     const { cause } = await assertRejects(() => entities.at(Starters, "a").send({ type: "begin", length: 2e6 }), Error);
-    assertEquals(`${cause}`, "RangeError: Cannot store the input of 2000002 characters: the limit is 1048576");
+    assertEquals(
+      `${cause}`,
+      "RangeError: Cannot store the input of 2000002 characters: the limit is 1048576" +
+        ". Store the data elsewhere, and pass its id",
+    );
     await Promise.all([
       entities.at(Starters, "a").send({ type: "begin", length: 1 }),
       job.cancel("No", { early: true }),
