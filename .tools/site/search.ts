@@ -16,13 +16,17 @@ export interface Section {
   readonly text: string;
 }
 
+/** The other wordings of a text, each with one word replaced. */
+function wordingsOf(text: string): string[] {
+  return Object.entries(WORD_SYNONYMS)
+    .flatMap(([word, others]) => others.map((other) => text.replace(new RegExp(`\\b${word}(e?s)?\\b`, "i"), other)))
+    .filter((wording) => wording !== text);
+}
+
 /** The other names of a section, separated by commas. */
 export function synonymsOf({ id, title }: Pick<Section, "id" | "title">): string {
   const [, page = "", anchor = ""] = /.*\/guide\/(.+)\.html#(.+)/.exec(id) ?? [];
-  const headings = Object.entries(WORD_SYNONYMS)
-    .map(([word, other]) => title.replace(new RegExp(`\\b${word}s?\\b`, "i"), other))
-    .filter((heading) => heading !== title);
-  return [SECTION_SYNONYMS[page]?.[anchor] ?? [], headings].flat().join(", ");
+  return [SECTION_SYNONYMS[page]?.[anchor] ?? [], wordingsOf(title)].flat().join(", ");
 }
 
 /** The terms that a section's synonyms add. A term of its heading is left out, or that heading would count twice. */
@@ -31,11 +35,15 @@ function synonymTerms(section: Section): string[] {
   return tokenize(synonymsOf(section)).filter((term) => !inHeading.has(term));
 }
 
-/** The question that the manual's index asks about a page. It belongs to that page's first section. */
+/** The question that the manual's index asks about a page, and its part. They belong to that page's first section. */
 function questionOf({ id, titles }: Section, parts: readonly ManualPart[]): string | undefined {
   if (titles.length > 0) return undefined;
   const path = id.replace(/\/#.*/, "/index.md").replace(/\.html#.*/, ".md");
-  return parts.flatMap(({ entries }) => entries).find(({ link }) => path.endsWith(link))?.description;
+  for (const { title, entries } of parts) {
+    const question = entries.find(({ link }) => path.endsWith(link))?.description;
+    if (question !== undefined) return [title, question, ...wordingsOf(question)].join(", ");
+  }
+  return undefined;
 }
 
 /** The terms of a section's field, or of a query, which has no field. */
@@ -44,7 +52,7 @@ export function tokenize(text: string, field?: string): string[] {
 
   const smallWords = new Set(
     ("a an the this that there it its i my we you your of to in on by for from with into between about as and or if " +
-      "is are be do does can should how what why when where which").split(" "),
+      "is are be do does did can should how what why when where which").split(" "),
   );
 
   // Lets "retry" find "Retries", "skipping" find "skips", and "deduplication" find "deduplicates".
@@ -63,8 +71,9 @@ export function tokenize(text: string, field?: string): string[] {
   // Lets "pubsub" find "pub/sub", and "idletimeout" find `idleTimeout`.
   const compounds = text.match(/(?<![\w/-])[a-z]+[/-][a-z]+(?![\w/-])|\b[A-Za-z]*[a-z][A-Z]\w*/g) ?? [];
 
-  // Lets "shut down" find "shutdown", and "log in" find "login". Only a query needs these terms.
-  const joined = field === undefined ? text.match(/\b[a-z]+ (back|down|in|out|over|up)\b/gi) ?? [] : [];
+  // Lets "shut down" find "shutdown", and "logged in" find "login". Only a query needs these terms.
+  const verbs = field === undefined ? [...text.matchAll(/\b([a-z]+) (back|down|in|out|over|up)\b/gi)] : [];
+  const joined = verbs.map(([, verb = "", particle]) => (/(ed|ing)$/.test(verb) ? stem(verb) : verb) + particle);
 
   // Two neighbouring words also count as one term, in either order. Pairs from the text would double the index.
   const phrases = field === "text" || field === "titles" ? [] : text.split(/[,?]/).map(wordsOf);
@@ -89,7 +98,7 @@ export function boostDocument(id: string, _term: string, stored?: Partial<Sectio
 /** A pair adds to the scores of its two words. Everyday verbs, as `tokenize` stems them, say little about a topic. */
 function boostTerm(term: string): number {
   if (term.startsWith("+")) return 0.5;
-  return /^(get|happen|mak|need|run|use|want|work)$/.test(term) ? 0.3 : 1;
+  return /^(get|go|happen|mak|need|run|use|want|work)$/.test(term) ? 0.3 : 1;
 }
 
 /** A short word must be whole, unless the reader may still be typing it. Otherwise "work" finds every "workflow". */
@@ -124,7 +133,7 @@ export function miniSearchOf(parts: readonly ManualPart[]): SearchSettings {
   return {
     options: { fields: ["title", "titles", "text", "synonyms", "question"], extractField, tokenize },
     searchOptions: {
-      boost: { title: 3, synonyms: 3, text: 2, titles: 1, question: 1 },
+      boost: { title: 3, synonyms: 3, text: 2, titles: 1, question: 1.5 },
       // Compared with the defaults, a section gains more by repeating a word, and less by mentioning it once.
       bm25: { k: 2, b: 0.7, d: 0.25 },
       boostDocument,

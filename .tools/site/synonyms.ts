@@ -5,14 +5,20 @@
  * @module
  */
 
-/** The search also reads each heading with the word on the right in place of the word on the left. */
-export const WORD_SYNONYMS: Readonly<Record<string, string>> = {
-  actor: "grain",
-  cancel: "abort",
-  delete: "remove",
-  job: "task",
-  step: "activity",
-  workflow: "job",
+/** The search also reads each heading and each page's question with a word on the right in place of the left one. */
+export const WORD_SYNONYMS: Readonly<Record<string, readonly string[]>> = {
+  actor: ["grain"],
+  call: ["message"],
+  cancel: ["abort"],
+  crash: ["restart", "reboot"],
+  delete: ["remove"],
+  job: ["task"],
+  login: ["auth", "user"],
+  node: ["server", "machine"],
+  process: ["server", "machine", "instance"],
+  several: ["multiple"],
+  step: ["activity"],
+  workflow: ["job"],
 };
 
 /** The searches that a section answers, by its page in the manual and its anchor. The answer may be "no". */

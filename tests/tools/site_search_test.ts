@@ -11,7 +11,10 @@ import { test } from "../support/pure.ts";
 needs("read");
 
 const MINI_SEARCH = miniSearchOf([
-  { title: "Workflows", entries: [{ title: "Queues", link: "/guide/workflows/queues.md", description: "How many?" }] },
+  {
+    title: "Workflows",
+    entries: [{ title: "Queues", link: "/guide/workflows/queues.md", description: "How many jobs?" }],
+  },
 ]);
 
 Deno.test("each section in the table of synonyms is a heading of the manual", async () => {
@@ -47,7 +50,7 @@ test("the synonyms of a section do not repeat the terms of its heading", () => {
 test("only the first section of a page is indexed with the question that the index asks about it", () => {
   const question = (page: string, ...titles: string[]) =>
     MINI_SEARCH.options.extractField({ id: `/cinema/guide/${page}.html#a`, title: "A", titles, text: "" }, "question");
-  assertEquals(question("workflows/queues"), "How many?");
+  assertEquals(question("workflows/queues"), "Workflows, How many jobs?, How many task?");
   assertEquals(question("workflows/queues", "Queues"), undefined);
   assertEquals(question("workflows/versions"), undefined);
 });
@@ -81,7 +84,7 @@ test("a text has every term of a query that differs in its endings or its spelli
 });
 
 test("a query with a verb and its particle also has their noun as a term", () => {
-  const nouns = { "how to shut down cleanly": "Shutdown", "log in": "Logins", "Roll back a release": "rollbacks" };
+  const nouns = { "how to shut down cleanly": "Shutdown", "logged in": "Logins", "Roll back a release": "rollbacks" };
   for (const [query, noun] of Object.entries(nouns)) assert(tokenize(query).includes(tokenize(noun)[0]!), query);
 });
 

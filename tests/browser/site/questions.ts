@@ -14,6 +14,10 @@ export const TUNED_QUESTIONS: Readonly<Record<string, RegExp>> = {
   "timeout for a call": /cancel-an-ask|ask-or-tell/,
   "encrypt traffic between nodes": /security\.html#(certificates|shared-keys|replicas|what-you-must-do)$/,
   "does it work on windows": /where-cinema-runs|overview\.html#main-limits/,
+  "run on multiple servers": /replicas\.html#replicas|actors\/clusters\.html/,
+  "check who is logged in": /#logins|#log-in-with-a-cookie|#who-can-do-what/,
+  "getting started": /install\.html#install$|tutorial\.html#tutorial/,
+  "survive a restart": /tutorial\.html#tutorial|durable_actors\.html#durable-actors|workflows\.html#workflows/,
 };
 
 /** These questions show whether the ranking works in general. Do not tune it on them, and add no synonyms for them. */
