@@ -1,4 +1,4 @@
-# Publishes the website. CONTRIBUTING.md says what the repository's owner must switch on first.
+# Publishes the website. HANDBOOK.md says what the repository's owner must switch on first.
 name: pages
 
 on:
