@@ -51,6 +51,18 @@ for (const who of ["itself", "its child"] as const) {
   });
 }
 
+test("a child that polls with runLater, or keeps resetting a watchdog, keeps no actor alive", async () => {
+  const poll: Do = act((ctx) => void ctx.runLater(300, poll));
+  let watchdog: Disposable | undefined;
+  const ping = act((ctx) => {
+    watchdog?.[Symbol.dispose]();
+    watchdog = ctx.runLater(500, nothing);
+  });
+  const polling = await endOf("its child", (ctx) => void ctx.address.trySend(poll));
+  const pinging = await endOf("its child", (ctx) => void ctx.runInterval(100, ping));
+  assertEquals({ polling: polling.seconds, pinging: pinging.seconds }, { polling: 1, pinging: 1 });
+});
+
 test("a child that never starts keeps no actor alive", async () => {
   assertEquals((await endOf("its child", (ctx) => ctx.sleep(600_000))).seconds, 1);
 });

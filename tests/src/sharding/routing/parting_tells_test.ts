@@ -245,6 +245,27 @@ Deno.test("the tells of a key's next actor come after those that its predecessor
   assertEquals(handled, ["first", ...Array(20).fill("old"), "new"]);
 });
 
+Deno.test("a key's next actor waits for as long as a slow receiver takes the tells of its predecessor", async () => {
+  using _log = recordLog();
+  await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
+  const handled: string[] = [];
+  const Senders = entity<Work & { readonly name?: string }>("sender");
+  const host = (kind: typeof Senders) => (entities: Entities) =>
+    entities.hostInMemory(kind, () => new (relayOf(nodes, entities, handled))());
+  const a = await nodes.start("a", host(Senders));
+  await nodes.start("sink", host(entity("sink")));
+  await nodes.run(a.at(Senders, "key").send({ type: "work", ms: 0, next: "sink", name: "first" }));
+  const b = await nodes.start("b", host(Senders));
+  await nodes.clock.advance(100);
+  a.at(Senders, "key").trySend({ type: "work", ms: 100, next: "sink", times: 700, nextMs: 10, name: "old" });
+  const closed = a.close();
+  await nodes.clock.advance(50);
+  b.at(Senders, "key").doSend({ type: "work", ms: 0, next: "sink", name: "new" });
+  await nodes.run(closed);
+  await nodes.clock.advance(10_000);
+  assertEquals(handled.indexOf("new"), 701);
+});
+
 Deno.test("a tell that has waited for its shard is released if it closes a cycle of full mailboxes", async () => {
   await using nodes = new Nodes(new AuditedStore({ shards: 1 }));
   const handled: string[] = [];
