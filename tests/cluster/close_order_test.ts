@@ -227,3 +227,14 @@ test("entities that own their system run the hooks of its actors, although their
   await run(stage, core.close({ timeoutMs: 10_000, parts }));
   assertLess(savedAt, 10_000);
 });
+
+test("an actor that closes a client does not wait for itself", async () => {
+  await using stage = new Stage();
+  const options = { clock: stage.clock, transport: new MemoryNetwork() };
+  const server = await RemoteServer.bind("server:7000", options);
+  const client = await RemoteClient.connect("server:7000", options);
+  const closedAt = (await stage.spawn("a")).send(act((ctx) => client.close().then(() => ctx.now)), { timeout: 60_000 });
+  await run(stage, closedAt);
+  assertLess(await closedAt as number, 100);
+  await run(stage, server.shutdown());
+});

@@ -398,7 +398,8 @@ test("stop({ drain: true }) without a timeout finishes a long backlog, but not a
   addrs.get("looper")!.trySend(loop);
   const job = act((ctx) => ctx.sleep(3_000).then(() => root.doSend(jobs.of(0))));
   for (let n = 0; n < 8; n++) addrs.get("worker")!.trySend(job);
-  assertLess(await durationOf(stage, stage.system.stop(root, { drain: true })), 24_200);
+  // After the backlog of 24 s, the loop gets half of the default timeout.
+  assertLess(await durationOf(stage, stage.system.stop(root, { drain: true })), 29_200);
   assertEquals(jobs.done, 8);
 });
 
@@ -415,6 +416,19 @@ test("shutdown() stops neighbours of one class together in its last quarter, bef
   for (let n = 0; n < 100; n++) stage.system.spawn(() => new Session());
   await stage.clock.settle();
   assertEquals({ ms: await durationOf(stage, stage.system.shutdown()), saved }, { ms: 7_800, saved: 100 });
+});
+
+test("shutdown() lets an outside tell join the backlog of an actor that owes a reply", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a");
+  const reply = new LateReply<string>();
+  const answer = addr.send(act(() => reply), { timeout: Infinity });
+  new Jobs().queue(addr, 5, 100);
+  await stage.clock.advance(10);
+  const ended = stage.system.shutdown();
+  assertEquals(addr.trySend(act(() => reply.resolve("paid"))), "sent");
+  await durationOf(stage, ended);
+  assertEquals(await answer, "paid");
 });
 
 test("shutdown() refuses an outside sender that adds to a backlog, but not one that an idle actor can take", async () => {
