@@ -36,7 +36,9 @@ class Mailer extends MethodActor {
   }
 }
 
-const Jobs = workflow("job", (_, { step }) => step("work", () => delay(400).then(() => count("job"))));
+const Jobs = workflow("job", (_, { step }) => {
+  return step("work", ({ at }) => delay(400).then(() => ask(at(Counters, "job")).add({ n: 1 })));
+});
 
 const stopSignal = new Promise((resolve) => process.on("SIGTERM", resolve));
 const entities = await Entities.open(process.argv[2], { listen: "127.0.0.1:0" });
