@@ -21,7 +21,7 @@ for (const callee of ["ordinary actor", "actor by key"]) {
   for (const stop of ["shutdown", "close"]) {
     test(`a step that asks an ${callee} through a ${stop} finishes, or runs again`, async () => {
       using _log = recordLog();
-      for (const [ms, attempts] of [[6_000, 1], [25_000, 2]] as const) {
+      for (const [asksAfter, ms, attempts] of [[0, 6_000, 1], [0, 25_000, 2], [7_000, 25_000, 2]] as const) {
         const clock = new ManualClock();
         const store = new MemoryStore();
         let count = 0;
@@ -32,8 +32,9 @@ for (const callee of ["ordinary actor", "actor by key"]) {
             ? entities.at(Renderers, "a")
             : entities.system.spawn(() => new Renderer());
           entities.host(Orders, (_, { step }) =>
-            step("render", () => {
+            step("render", async () => {
               count++;
+              await new Delay(clock, asksAfter).over;
               return ask(to).render({ ms }, { timeout: 60_000 }).catch(() => "fallback");
             }));
           return entities;
