@@ -4,6 +4,7 @@ import { assertEquals, assertInstanceOf, assertLess, assertRejects, assertThrows
 import {
   Actor,
   ActorFailedError,
+  type Addr,
   AskTimeoutError,
   type Context,
   MailboxClosedError,
@@ -114,6 +115,92 @@ Deno.test("by default, an in-memory actor is replaced once it has lost a child o
     item: 1,
   }]);
 });
+
+/** An actor that fails at a negative number. */
+class Brittle extends Sum {
+  override add(message: Add): string {
+    if (message.n < 0) throw new Error("The connection breaks");
+    return super.add(message);
+  }
+}
+
+/** Passes each number on to another actor, and counts the replies. */
+class Owner extends Actor<Add> {
+  protected part!: Addr<Add>;
+  #count = 0;
+  override started(ctx: Context<Add>): void {
+    this.part = ctx.spawnChild(() => new Brittle(""));
+  }
+  async add(message: Add): Promise<string> {
+    await this.part.send(message).catch((cause) => Promise.reject(new Error("The query has failed", { cause })));
+    return `${++this.#count}`;
+  }
+}
+
+class Watcher extends Owner {
+  override started(ctx: Context<Add>): void {
+    this.part = ctx.system.spawn(() => new Brittle(""));
+    ctx.watch(this.part);
+  }
+}
+
+class Bystander extends Owner {
+  override terminated(): void {}
+}
+
+class Stranger extends Owner {
+  override started(ctx: Context<Add>): void {
+    this.part = ctx.system.spawn(() => new Brittle(""));
+  }
+}
+
+class Delegator extends Owner {
+  override add(message: Add, ctx?: Context<Add>): Promise<string> {
+    this.started(ctx!);
+    return super.add(message);
+  }
+}
+
+for (
+  const [outcome, Class, expected] of [
+    ["is replaced when it asks a child that has ended", Owner, "1 failed failed 1 2"],
+    ["is replaced when it asks a watched actor that has ended", Watcher, "1 failed failed 1 2"],
+    ["is replaced when it asks a child that its hook has not replaced", Bystander, "1 failed failed 1 2"],
+    ["resumes when it asks another actor that has ended", Stranger, "1 failed failed failed failed"],
+    ["keeps its state when the child of one message fails", Delegator, "1 failed 2 3 4"],
+  ] as const
+) {
+  Deno.test(`by default, an in-memory actor ${outcome}`, async () => {
+    using _ = recordLog();
+    await using system = new VirtualSystem();
+    await using entities = await Entities.open(system);
+    entities.hostInMemory(Sums, () => new Class());
+    const replies = [];
+    for (const n of [1, -1, 1, 1, 1]) {
+      replies.push(entities.at(Sums, "a").send(add(n)).catch(() => "failed"));
+      await system.clock.advance(5_000);
+    }
+    assertEquals((await Promise.all(replies)).join(" "), expected);
+  });
+}
+
+for (const Base of [Owner, Watcher]) {
+  Deno.test(`an in-memory ${Base.name} keeps its state while the notice of an end waits for its hook`, async () => {
+    using _ = recordLog();
+    await using system = new VirtualSystem();
+    await using entities = await Entities.open(system);
+    class Respawning extends Base {
+      override terminated(_: unknown, ctx: Context<Add>): void {
+        this.started(ctx);
+      }
+    }
+    entities.hostInMemory(Sums, () => new Respawning());
+    const send = (n: number) => entities.at(Sums, "a").send(add(n)).catch(() => "failed");
+    const replies = [1, -1, 1].map(send);
+    await system.clock.advance(5_000);
+    assertEquals(await Promise.all([...replies, send(1)]), ["1", "failed", "failed", "2"]);
+  });
+}
 
 Deno.test("an actor listed in `always` starts without a message and restarts after a failure", async () => {
   await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
