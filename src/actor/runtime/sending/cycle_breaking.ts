@@ -3,10 +3,14 @@
  *
  * While all handlers of the cycle send few tells, all are released, and so they keep pace with each other. A handler
  * that sends more is a producer. It keeps waiting, and only the tell that waits for the producer is released.
+ *
+ * A producer waits for one of its workers at a time, and the others, which are in no cycle then, would stand still in
+ * front of its full mailbox. So an actor that was released may go on telling a producer, to the end of its backlog.
  * @module
  */
 
 import { MAILBOX_CAPACITY } from "../../../base/limits.ts";
+import type { Cell } from "../life/cell.ts";
 import { Overflow } from "./overflow.ts";
 import type { Waiter } from "./waiter.ts";
 import { releasedOf, type Wait, waitsOf } from "./waits.ts";
@@ -48,6 +52,8 @@ export function breakCycle(cycle: readonly Wait[], allows: (tell: Waiter) => boo
     tellsLike(other).at(-1) ?? other
   );
   release(tell, { rest, allows, share, turns: 0 });
+  // Other workers may have begun to wait before the handler counted as a producer.
+  if (isProducing(tell.to)) Overflow.of(tell.to).reapply();
   return tell;
 }
 
@@ -60,13 +66,23 @@ export function tellsLike({ from, to }: Waiter): Waiter[] {
 function release(tell: Waiter, { rest, allows, share, turns }: PassTerms): void {
   const from = tell.from!;
   const turn = from.mailbox.taken;
-  const isStillCycle = (): boolean => rest.some(({ isDone }) => !isDone);
+  // The backlog includes the producer's share of released tells, which may be yet to come.
+  const backlogEnd = turn + from.queued + SHARE_MIN;
+  const shareNow = (): number => {
+    if (from.mailbox.taken === turn || rest.some(({ isDone }) => !isDone)) return share;
+    return isProducing(tell.to) && from.mailbox.taken <= backlogEnd ? SHARE_MIN : 0;
+  };
   Overflow.of(tell.to).release(tellsLike(tell).filter(allows), {
     sender: from,
     lastTurn: tell.to.mailbox.taken + turns,
     left: Infinity,
-    covers: (next) => allows(next) && next.releasedBefore < share && (from.mailbox.taken === turn || isStillCycle()),
+    covers: (next) => allows(next) && next.releasedBefore < shareNow(),
   });
+}
+
+/** Whether the current handler of an actor has used up its share. */
+function isProducing(cell: Cell): boolean {
+  return releasedOf(cell) >= SHARE_MIN;
 }
 
 function isForRoom(wait: Wait): wait is Waiter {

@@ -1,7 +1,7 @@
 // Cycles of tells within one thread. The first warning of an id is never grouped, so every test has names of its own.
 
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
-import { type Addr, type SendOptions, type SendResult, SupervisorStrategy } from "../../../../../mod.ts";
+import { type Addr, pool, type SendOptions, type SendResult, SupervisorStrategy } from "../../../../../mod.ts";
 import { OVERFLOW_MAX, WAITING_MAX } from "../../../../../src/base/limits.ts";
 import { Overflow } from "../../../../../src/actor/runtime/sending/overflow.ts";
 import { cellOf, offer } from "../../../../../src/actor/runtime/sending/sending.ts";
@@ -278,6 +278,52 @@ for (const stages of [1, 3]) {
     assertLess(chunks.mostInMemory, 300 * (stages + 2));
   });
 }
+
+for (
+  const [routing, capacity, batch, readMs] of [
+    ["round-robin", 256, 500, 0],
+    ["round-robin", 8, 400, 0],
+    ["least-busy", 8, 4_000, 0],
+    ["least-busy", 256, 4_000, 50],
+  ] as const
+) {
+  test(`all workers of a ${routing} pool stay busy while they report batches of ${batch} to their boss`, async () => {
+    await using stage = new Stage();
+    const name = `${routing}-${capacity}`;
+    const boss = await stage.spawn(name, {}, { capacity });
+    const spawned = await Promise.all([..."abcdefgh"].map((n) => stage.spawn(`${name}-${n}`, {}, { capacity })));
+    const workers = pool(spawned, { routing });
+    let done = 0;
+    const row = act(async (ctx) => {
+      await ctx.sleep(20);
+      done++;
+      await boss.doSend(nothing);
+    });
+    const handOut = act(async (ctx) => {
+      for (let n = 0; n < batch; n++) {
+        if (readMs > 0 && n % 100 === 0) await ctx.sleep(readMs);
+        await workers.doSend(row);
+      }
+    });
+    tellMany(boss, 4_000 / batch, handOut);
+    // Eight workers need 10 s.
+    await stage.clock.advance(13_000);
+    assertEquals(done, 4_000);
+  });
+}
+
+test("an actor that was in a cycle with a producer waits again after its backlog", async () => {
+  await using stage = new Stage();
+  const [importer, relay] = [await stage.spawn("held-importer"), await stage.spawn("former-partner")];
+  const stalled = await stage.spawn("stalled-sink");
+  const report = act(() => importer.doSend(nothing));
+  stalled.doSend(act(hang));
+  importer.doSend(act(() => tellMany(relay, 2_000, report).then(() => tellMany(stalled, 1_000))));
+  await stage.clock.settle();
+  tellMany(relay, 5_000, report);
+  await stage.clock.settle();
+  assertLess(-importer.desiredSize!, 2_000 + 600);
+});
 
 test("a stage that is fed from outside keeps pace with a slow stage that sends it several reports", async () => {
   await using stage = new Stage();
