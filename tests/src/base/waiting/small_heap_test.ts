@@ -20,24 +20,53 @@ heavyTest("a small heap survives floods, bursts and cycles, and each tell is han
   }
 });
 
-heavyTest("bursts count their buffers, and get their budget anew in a heap that has filled meanwhile", async () => {
-  const outcome = await runInSmallHeap(
-    "eval",
-    `import { BurstAllowance } from "${new URL("../../../../src/base/waiting/burst.ts", import.meta.url)}";
+heavyTest(
+  "bursts count only their own buffers, and get their budget anew in a heap that has filled meanwhile",
+  async () => {
+    const outcome = await runInSmallHeap(
+      "eval",
+      `import { BurstAllowance } from "${new URL("../../../../src/base/waiting/burst.ts", import.meta.url)}";
     const clock = { now: () => 0, yield: () => new Promise(() => {}) };
     const [first, second] = [new BurstAllowance(clock), new BurstAllowance(clock)];
-    const atFirst = first.admits(2);
+    first.admits(2);
     globalThis.buffer = new Uint8Array(100e6);
-    first.admits(3);
-    const besideBuffer = second.admits(2);
-    first.fellTo(1.5);
-    const afterFall = first.admits(2);
+    const besideOtherBuffer = first.admits(3, 40e6);
+    const besideBuffer = second.admits(2, 40e6);
+    first.fellTo(1.5, 1e6);
+    second.fellTo(0);
+    const afterFall = second.admits(2, 40e6);
     first.fellTo(0);
     second.fellTo(0);
     globalThis.cache = Array.from({ length: 90 }, () => Array(125_000).fill(0.5));
-    console.log(JSON.stringify({ atFirst, besideBuffer, afterFall, later: second.admits(2) }));`,
+    console.log(JSON.stringify({ besideOtherBuffer, besideBuffer, afterFall, later: second.admits(2) }));`,
+    );
+    assertEquals(outcome, { besideOtherBuffer: true, besideBuffer: false, afterFall: true, later: true });
+  },
+);
+
+heavyTest("the frames for a stuck server use up the budget of bursts", async () => {
+  const outcome = await runInSmallHeap(
+    "eval",
+    `import { ActorSystem, MethodActor, setLogger, tell } from "${new URL("../../../../mod.ts", import.meta.url)}";
+    import * as remote from "${new URL("../../../../remote/mod.ts", import.meta.url)}";
+    import { ManualClock } from "${new URL("../../../../src/testing/manual_clock.ts", import.meta.url)}";
+    class Sink extends MethodActor {
+      put() { return new Promise(() => {}); }
+    }
+    setLogger(() => {});
+    const options = { clock: new ManualClock(), transport: new remote.MemoryNetwork() };
+    const Putting = remote.protocol(Sink, ["put"]);
+    const server = await remote.RemoteServer.bind("server:1", options);
+    server.register("sink", new ActorSystem({ clock: options.clock }).spawn(() => new Sink()), Putting);
+    const sink = (await remote.RemoteClient.connect("server:1", options)).remoteAddr("sink", Putting);
+    const bytes = new Uint8Array(100_000);
+    let refused = 0;
+    for (let n = 0; n < 1_500; n++) tell(sink).put({ bytes }).then((result) => result === "full" && refused++);
+    await options.clock.settle();
+    console.log(JSON.stringify({ isSomeRefused: refused > 0, isBurstAdmitted: refused < 1_000 }));
+    Deno.exit(0);`,
   );
-  assertEquals(outcome, { atFirst: true, besideBuffer: false, afterFall: false, later: true });
+  assertEquals(outcome, { isSomeRefused: true, isBurstAdmitted: true });
 });
 
 heavyTest("a cache that grows beside a stuck queue leaves later bursts their budget", async () => {
