@@ -105,7 +105,8 @@ export async function checkIntegrity(tables: OpenedTables): Promise<IntegrityFin
   // rights that are revoked afterwards stay revoked. Others may grant it too, so this role's own rights also count.
   const isUngranted = catalog.some(([objectType]) => objectType === "ungranted");
   if (isUngranted && locked.length === 0) warnings.push(...await repairGrants(database, schema));
-  await repairSequences(database, schema, sequencesIn(catalog).filter(({ table }) => !locked.includes(table)));
+  const sequences = sequencesIn(catalog).filter(({ table }) => !locked.includes(table));
+  warnings.push(...await repairSequences(database, schema, sequences));
   const mismatch = locked.length === 0 ? await findMismatch(tables) : undefined;
   if (mismatch === undefined) return { warnings, defect: undefined };
   return { warnings: [...warnings, mismatch.why], defect: database.openError(mismatch.reason, mismatch.why) };

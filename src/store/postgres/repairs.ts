@@ -7,7 +7,7 @@
 import type { StatementRunner } from "./statement_runner.ts";
 import { grantsSql, NEW_IN_FORMAT, SHARD_RIGHTS_SQL } from "./schema/grants.ts";
 import { PACKET_FUNCTION } from "./schema/packet_script.ts";
-import { SEQUENCE_BEHIND, storeError } from "./store_error.ts";
+import { INSUFFICIENT_PRIVILEGE, SEQUENCE_BEHIND, storeError } from "./store_error.ts";
 import { REQUIRED_OBJECTS } from "./schema/tables.ts";
 import { inSchema } from "./schema/schema_name.ts";
 
@@ -116,18 +116,27 @@ export async function repairFunctions(database: StatementRunner, schema: string,
   throw storeError(action, fault, "");
 }
 
-/** Advances the sequences, which logical replication omits. Fails only if one lags and cannot be set. */
+/**
+ * Advances the sequences, which logical replication omits. Returns a warning for each one whose check has failed.
+ *
+ * @throws {StoreError} If one lags, and this role may not set it.
+ */
 export async function repairSequences(
   database: StatementRunner,
   schema: string,
   columns: readonly SequenceColumn[],
-): Promise<void> {
+): Promise<readonly string[]> {
   const statements: string[] = [];
+  const warnings: string[] = [];
   for (const column of columns) {
     const { fault } = await database.write(inSchema(advanceSql(column), schema), []);
-    if (fault?.code === SEQUENCE_BEHIND) statements.push(`select ${inSchema(setvalSql(column), schema)}`);
+    if (fault === undefined || fault.code === INSUFFICIENT_PRIVILEGE) continue;
+    const statement = `select ${inSchema(setvalSql(column), schema)}`;
+    const { message } = storeError(`the sequence of "${column.table}" could not be checked`, fault, "");
+    if (fault.code === SEQUENCE_BEHIND) statements.push(statement);
+    else warnings.push(`${message}. After logical replication, stop all nodes and run: ${statement}`);
   }
-  if (statements.length === 0) return;
+  if (statements.length === 0) return warnings;
   const why = "a sequence is behind the rows of its table, as after logical replication, and this role may not set it";
   throw database.openError("damaged", `${why}. Have the table's owner run: ${statements.join("; ")}`);
 }
