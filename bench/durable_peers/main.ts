@@ -71,8 +71,10 @@ Deno.exit((await rounds.status).code);
 
 async function whyNot({ id, isPeer, isOnPostgres }: System): Promise<string | undefined> {
   if (isPeer && noNamespace !== undefined) return `no network namespace can be made for it (${noNamespace})`;
-  if (isPeer && id !== "workerd" && await failureOf([NODE, "-e", "process.exit(+!process.features.typescript)"])) {
-    return "it needs Node.js 22.18 or later, on PATH or named in the variable NODE";
+  if (
+    isPeer && id !== "workerd" && await failureOf([NODE, "-e", "process.exit(+(parseInt(process.versions.node) < 26))"])
+  ) {
+    return "it needs Node.js 26 or later, on PATH or named in the variable NODE";
   }
   if (id === "temporal" && !hasMicromamba && await failureOf(["temporal", "--version"])) {
     return 'it needs "micromamba" on PATH, which installs its server from conda-forge, or "temporal" itself';
