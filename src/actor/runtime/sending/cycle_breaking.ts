@@ -10,7 +10,6 @@
  */
 
 import { MAILBOX_CAPACITY } from "../../../base/limits.ts";
-import type { Cell } from "../life/cell.ts";
 import { Overflow } from "./overflow.ts";
 import type { Waiter } from "./waiter.ts";
 import { releasedOf, type Wait, waitsOf } from "./waits.ts";
@@ -52,8 +51,7 @@ export function breakCycle(cycle: readonly Wait[], allows: (tell: Waiter) => boo
     tellsLike(other).at(-1) ?? other
   );
   release(tell, { rest, allows, share, turns: 0 });
-  // Other workers may have begun to wait before the handler counted as a producer.
-  if (isProducing(tell.to)) Overflow.of(tell.to).reapply();
+  if (tells.length > 1) Overflow.of(tell.to).noteProducer();
   return tell;
 }
 
@@ -66,23 +64,19 @@ export function tellsLike({ from, to }: Waiter): Waiter[] {
 function release(tell: Waiter, { rest, allows, share, turns }: PassTerms): void {
   const from = tell.from!;
   const turn = from.mailbox.taken;
+  const overflow = Overflow.of(tell.to);
   // The backlog includes the producer's share of released tells, which may be yet to come.
   const backlogEnd = turn + from.queued + SHARE_MIN;
   const shareNow = (): number => {
     if (from.mailbox.taken === turn || rest.some(({ isDone }) => !isDone)) return share;
-    return isProducing(tell.to) && from.mailbox.taken <= backlogEnd ? SHARE_MIN : 0;
+    return overflow.isOfProducer && from.mailbox.taken <= backlogEnd ? SHARE_MIN : 0;
   };
-  Overflow.of(tell.to).release(tellsLike(tell).filter(allows), {
+  overflow.release(tellsLike(tell).filter(allows), {
     sender: from,
     lastTurn: tell.to.mailbox.taken + turns,
     left: Infinity,
     covers: (next) => allows(next) && next.releasedBefore < shareNow(),
   });
-}
-
-/** Whether the current handler of an actor has used up its share. */
-function isProducing(cell: Cell): boolean {
-  return releasedOf(cell) >= SHARE_MIN;
 }
 
 function isForRoom(wait: Wait): wait is Waiter {

@@ -312,6 +312,22 @@ for (
   });
 }
 
+test("all workers of a pool stay busy while their boss awaits each batch as a whole", async () => {
+  await using stage = new Stage();
+  const boss = await stage.spawn("whole");
+  const workers = pool(await Promise.all([..."abcdefgh"].map((n) => stage.spawn(`whole-${n}`))));
+  let done = 0;
+  const row = act(async (ctx) => {
+    await ctx.sleep(20);
+    done++;
+    await boss.doSend(nothing);
+  });
+  tellMany(boss, 16, act(() => Promise.all(Array.from({ length: 500 }, () => workers.doSend(row)))));
+  // Eight workers need 20 s.
+  await stage.clock.advance(24_000);
+  assertEquals(done, 8_000);
+});
+
 test("an actor that was in a cycle with a producer waits again after its backlog", async () => {
   await using stage = new Stage();
   const [importer, relay] = [await stage.spawn("held-importer"), await stage.spawn("former-partner")];
