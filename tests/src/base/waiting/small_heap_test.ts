@@ -44,6 +44,28 @@ heavyTest(
   },
 );
 
+heavyTest("a burst to a mailbox counts the buffers that it holds, and neither shared ones nor garbage", async () => {
+  const outcome = await runInSmallHeap(
+    "eval",
+    `import { ActorSystem, MethodActor, setLogger, tell } from "${new URL("../../../../mod.ts", import.meta.url)}";
+    class Sink extends MethodActor {
+      put() {}
+    }
+    setLogger(() => {});
+    const sink = new ActorSystem().spawn(() => new Sink());
+    const isWhole = async (field) => {
+      const results = await Promise.all(Array.from({ length: 20_000 }, () => tell(sink).put({ field: field() })));
+      return !results.includes("full");
+    };
+    const [text, bytes] = ["x".repeat(20_000), new Uint8Array(20_000)];
+    const own = await isWhole(() => new Uint8Array(10_000));
+    const shared = await isWhole(() => bytes);
+    const garbage = await isWhole(() => new TextEncoder().encode(text).length);
+    console.log(JSON.stringify({ own, shared, garbage }));`,
+  );
+  assertEquals(outcome, { own: false, shared: true, garbage: true });
+});
+
 heavyTest("the frames for a stuck server use up the budget of bursts", async () => {
   const outcome = await runInSmallHeap(
     "eval",
