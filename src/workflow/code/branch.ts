@@ -5,14 +5,17 @@
  */
 
 import { type AsyncVariable, newAsyncVariable } from "../../base/platform/async_variable.ts";
+import type { Command } from "../history/commands.ts";
 import type { BranchGroup } from "./branch_group.ts";
 import type { PendingCommand } from "./pending.ts";
 
 /** A step that has its result, and may have to be undone with its branch. */
 export interface CompletedStep {
-  readonly name: string;
+  readonly command: Command;
   readonly order: number;
   readonly value: string | undefined;
+  /** Whether an irreversible step of the same loser has succeeded after it. */
+  readonly isKept?: boolean;
 }
 
 let currentBranch: AsyncVariable<Branch> | undefined;
@@ -168,7 +171,7 @@ export class Branch {
     for (const branch of this.#selfAndAncestors()) {
       if (branch.#state !== "running" && branch.#state !== "cancelled") continue;
       (branch.#completedSteps ??= []).push(step);
-      branch.#wastedMessage ??= branch.#lastMessageType;
+      if (!step.command.isIrreversible) branch.#wastedMessage ??= branch.#lastMessageType;
     }
   }
 

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { keptSteps } from "../history/irreversible.ts";
 import { Branch, type CompletedStep } from "./branch.ts";
 
 /** The arguments of a `race` or `map` call. */
@@ -114,9 +115,10 @@ export class BranchGroup {
   /** Takes the next step to undo from the losing branches, in reverse order. */
   nextToUndo(): CompletedStep | undefined {
     if (this.#toUndo.length === 0) {
-      this.#toUndo = [...this.#runningBranches].flatMap((branch) => branch.takeCompleted()).sort((a, b) =>
-        a.order - b.order
-      );
+      const completed = [...this.#runningBranches].flatMap((branch) => branch.takeCompleted());
+      completed.sort((a, b) => a.order - b.order);
+      const kept = keptSteps(completed.map(({ command }) => command), () => true);
+      this.#toUndo = completed.map((step) => ({ ...step, isKept: kept.has(step.command.name) }));
     }
     return this.#toUndo.pop();
   }

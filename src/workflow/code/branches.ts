@@ -250,10 +250,10 @@ export class Branches implements GroupHost {
   /** Starts the group's next undo. Returns `false` if none is left. */
   #startNextUndo(group: BranchGroup): boolean {
     for (let step; (step = group.nextToUndo()) !== undefined;) {
-      if (this.#undoneSteps.has(step.name)) continue;
+      if (this.#undoneSteps.has(step.command.name)) continue;
       // An undo must not be cancelled, so it runs in its own shield.
       if (!this.#host.undo(step, new Branch(this, undefined), () => group.changeWork(-1))) continue;
-      this.#undoneSteps.add(step.name);
+      this.#undoneSteps.add(step.command.name);
       group.changeWork(1);
       return true;
     }

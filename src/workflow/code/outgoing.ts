@@ -22,16 +22,19 @@ export function call(
   kind: Kind,
   key: string,
   input: unknown,
-  { undo, timeout = Infinity }: CallOptions<never> = {},
+  { undo, irreversible, timeout = Infinity }: CallOptions<never> = {},
 ): Promise<never> {
   const target = targetOf("call", kind, key);
   if (undo !== undefined && typeof undo !== "function") {
     throw new TypeError(`Cannot call /${target}: its undo must be a function`);
   }
+  if (undo !== undefined && irreversible) {
+    throw new TypeError(`Cannot call /${target}: an irreversible call can have no undo`);
+  }
   refuseText("timeout", timeout);
   if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for /${target}: timeout must be > 0`);
   const fields = { text: encodeValue(input, "the input"), timeout: timeout === Infinity ? undefined : timeout };
-  return issue(sink, "call", kind, key, fields, undo as StepBody["undo"]);
+  return issue(sink, "call", kind, key, fields, { ...SENT_BY_JOURNAL, undo: undo as StepBody["undo"], irreversible });
 }
 
 /** Implements `WorkflowContext.start`: issues the command that starts a detached workflow. */
@@ -56,13 +59,13 @@ function issue(
   kind: Kind,
   key: string,
   { text, timeout, toWorkflow }: Pick<OutgoingCommand, "text" | "timeout" | "toWorkflow">,
-  undo?: StepBody["undo"],
+  body: StepBody = SENT_BY_JOURNAL,
 ): Promise<never> {
   const make = (name: string): OutgoingCommand => {
-    const noUndo = undo === undefined || undefined;
+    const noUndo = body.undo === undefined || undefined;
     return { kind: verb, name, id: randomUuid(), noUndo, to: { kind: kind.name, key }, text, timeout, toWorkflow };
   };
-  return sink.issue(verb, `${verb} ${targetOf(verb, kind, key)}`, make, { ...SENT_BY_JOURNAL, undo });
+  return sink.issue(verb, `${verb} ${targetOf(verb, kind, key)}`, make, body);
 }
 
 /** A placeholder body. The journal sends outgoing commands, so the step runner runs only their undos. */

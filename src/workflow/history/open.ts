@@ -25,6 +25,7 @@ export interface OpenCommand extends Selector {
   hasArrived?: true | undefined;
   /** Marks a call whose child was cancelled, and whose end the code awaits. */
   isWithdrawn?: true | undefined;
+  isIrreversible?: true | undefined;
 }
 
 /** Whether a command's position in the list is irrelevant, as it is for all but `sleep` and `receive`. */

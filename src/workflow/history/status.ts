@@ -8,7 +8,15 @@ import { optional } from "../../keyed/optional.ts";
 import { decode } from "../../keyed/value/storable.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Hold } from "./history.ts";
-import { cancelReasonOf, isPaused, isTerminated, type Lifecycle, outcomeOf, phaseOf } from "./lifecycle.ts";
+import {
+  cancelReasonOf,
+  irreversibleMarkOf,
+  isPaused,
+  isTerminated,
+  type Lifecycle,
+  outcomeOf,
+  phaseOf,
+} from "./lifecycle.ts";
 import { textOfRejection } from "./refusal.ts";
 import type { Summary } from "./summary.ts";
 
@@ -27,6 +35,7 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
     ...optional("retryAt", failure?.retryAt),
     ...optional("version", version === undefined || version === 0 ? undefined : `${version}`),
     ...hasEnded ? {} : { ...optional("waits", waits), ...optional("since", since), ...optional("until", until) },
+    ...optional("irreversibleStep", irreversibleMarkOf(summary)?.step),
     ...optional("isPaused", isPaused(summary) || undefined),
     ...optional("isTerminated", isTerminated(summary) || undefined),
     ...optional("parent", summary.parent),

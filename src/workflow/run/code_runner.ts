@@ -30,7 +30,7 @@ import {
   type Settlement,
 } from "../history/commands.ts";
 import { applyLabelChanges, tagLimitError } from "../history/labels.ts";
-import { cancelReasonOf, isUnderWay, outcomeOf, phaseOf, workStateOf } from "../history/lifecycle.ts";
+import { cancelReasonOf, isUnderWay, mayBeMarked, outcomeOf, phaseOf, workStateOf } from "../history/lifecycle.ts";
 import type { JournalMessage, JournalReply, JournalRequest } from "../journal/journal.ts";
 import type { Progress, ReplayStart, Verdict } from "../journal/requests.ts";
 import type { ResultReservation } from "../steps/result_pacer.ts";
@@ -187,6 +187,12 @@ export class CodeRunner {
       this.replay = await this.#replayFrom(beginning!, entries);
     } finally {
       this.#host.hostedWorkflow.replays.release();
+    }
+    const names = this.replay.newlyIrreversible;
+    if (names !== undefined && phase === "running" && mayBeMarked(this.#cursor.summary)) {
+      await this.#run.record({ type: "makeIrreversible", round: this.#cursor.round, names });
+      this.resetReplay();
+      return await this.read();
     }
     this.#steps.rebind(this.replay.steps);
     this.#index(entries, entries.slice(beginning!.heard));

@@ -2,6 +2,7 @@
  * How a cancellation affects each step of a workflow:
  *
  * - A step that has not started is dropped, and so is a held step that has nothing to undo.
+ * - An irreversible step that has started goes on, because its outcome decides which other steps are undone.
  * - A step with `abortOnCancel` is abandoned immediately.
  * - Any other step finishes its attempt. {@linkcode attemptsLeftOf} decides on further ones.
  *
@@ -74,6 +75,7 @@ export type AttemptsLeft =
 
 /** Decides which attempts a step may still begin. `needsUndo` says whether it is undone if it is abandoned. */
 export function attemptsLeftOf(needs: StepNeeds, step: Step, needsUndo: boolean): AttemptsLeft {
+  if (step.command.isIrreversible) return "all";
   const retries = retriesOf(needs, step);
   if (!isCancelled(needs, step)) return retries === "all" ? "all" : "no retry";
   if (needsUndo) return retries === "none" ? "no retry" : "bounded";
