@@ -17,13 +17,18 @@ import type { Retries } from "../history/lifecycle.ts";
 import type { StoredRejection } from "../history/refusal.ts";
 import type { AttemptRecord } from "../history/attempt_record.ts";
 
-/** The most attempts, in all, of a cancelled step with an undo. With the default backoff, they take four minutes. */
+/** The most attempts, in all, of a cancelled step with an undo. */
 export const CANCELLED_TRIES = 10;
+
+/** How long after a cancellation such an attempt may still begin, so that the step cannot take effect days later. */
+export const CANCELLED_ATTEMPTS_MS = 60_000;
 
 /** Which steps the workflow still needs. */
 export interface StepNeeds {
   /** Whether the whole workflow function has been cancelled. */
   readonly isCancelled: boolean;
+  /** When the workflow was cancelled or has failed, as Unix time in ms; `Infinity` if neither. */
+  readonly cancelledAt: number;
   /** Whether the run ends under the strict rules; see `code/lenient_end.ts`. */
   readonly isStrict: boolean;
   /** Whether the workflow needs no more steps, apart from undos. */
@@ -37,6 +42,7 @@ export interface StepNeeds {
 /** The default for a workflow in which nothing is cancelled. */
 export const ALL_STEPS_NEEDED: StepNeeds = {
   isCancelled: false,
+  cancelledAt: Infinity,
   isStrict: true,
   needsNone: false,
   unawaitedActions: undefined,
