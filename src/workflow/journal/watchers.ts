@@ -25,7 +25,7 @@ export function watch(ctx: TellContext, workflow: DurableAddress, watcher: Watch
 
 /** Cancels a workflow, even if its start is still in flight. */
 export function cancelByTell(ctx: TellContext, workflow: DurableAddress, cancel: Omit<CancelByTell, "type">): void {
-  ctx.tell<CancelByTell>({ name: workflow.kind }, workflow.key, { type: "cancelByTell", ...cancel });
+  ctx.tell<CancelByTell>({ name: workflow.kind }, workflow.key, { type: "cancelByTell", sentAt: ctx.now, ...cancel });
 }
 
 /** Sends the current workflow's outcome to a watcher. For `hadEnded`, see {@linkcode WorkflowEnded}. */
