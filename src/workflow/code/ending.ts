@@ -150,8 +150,6 @@ export class CodeEnding {
   #errorOfLateCall(call: LateCall | undefined): Error {
     const hasReturned = this.#verdict!.refusal === undefined && !this.isCancelled;
     if (!hasReturned || call === undefined || call.kind === "receive") return this.#useLateCallError();
-    // While `again()` unwinds the main function, the call may come from its `catch` or `finally`, which awaits it.
-    if (this.hasMainEnded && call.kind !== "sleep") this.#useMissingAwaits().noteDropped(call.name);
     return this.#useUnawaited().errorAtReturn(call.name);
   }
 
@@ -187,8 +185,8 @@ export class CodeEnding {
     }
     if (branch?.isInGroup) return this.rejectLateCall(branch);
     if (this.#isStrict && this.#verdict!.kind !== "again") {
-      if (this.hasMainEnded && !this.isCancelled) this.#useMissingAwaits().noteDropped("again()");
-      return this.rejectLateCall(branch);
+      if (this.isCancelled) return this.rejectLateCall(branch);
+      return this.#useLateCalls().reject(this.#useUnawaited().errorAtReturn("again()"), undefined);
     }
     this.decide({ kind: "again", value: input });
     if (!this.#isStrict) return undefined;

@@ -2,7 +2,7 @@
  * Finds the work that a return or `again()` loses, because the code has not awaited it. Such a loss holds the workflow.
  *
  * - The hold comes before the return's cancellations are stored, so that corrected code still fits the history.
- * - A cancelled sleep loses no work if a copy in which that sleep ends asks for none, and waits for no other work.
+ * - Work whose `CancelledError` is caught is not lost, and neither is a sleep that nothing follows.
  * - Callers get no result while a step that was left running may still cause a hold.
  *
  * Only the runtime knows whether a promise has a handler, and it says so only once the promise is rejected. Where that
@@ -52,8 +52,6 @@ export class MissingAwaits {
   readonly #sleepByError: Map<unknown, string> = new Map();
   /** The cancelled sleeps that no work would have followed, such as a timeout that only sets a flag. */
   readonly #idleSleeps: Set<string> = new Set();
-  #droppedStep: string | undefined;
-  #droppedCount = 0;
   #hasRehearsedInterruptions = false;
   /** Whether interrupted work will clean up before it throws, so that the rehearsal could not see its error. */
   #willCleanUp = false;
@@ -69,17 +67,15 @@ export class MissingAwaits {
     else if (command.kind === "sleep") this.#sleepByError.set(command.error, command.name);
   }
 
-  /** Records a step that was asked for after the workflow function had ended, and does not run. */
-  noteDropped(name: string): void {
-    this.#droppedStep ??= name;
-    this.#droppedCount++;
-  }
-
   /** Returns the reason to hold the workflow, if its return has dropped work or is cancelling some. */
   async findLoss(): Promise<string | undefined> {
+    // What follows a sleep may also wait for other work, so it shows only once that work has ended.
+    if (this.#host.pending.size === 0) this.#idleSleeps.clear();
     if (this.#sleepByError.size > 0) await this.#findIdleSleeps();
     const reason = await this.#findLossSoFar(this.#idleSleeps);
-    if (reason !== undefined || this.#hasRehearsedInterruptions || !this.#host.unawaited.hasInterrupted) return reason;
+    if (reason !== undefined || this.#hasRehearsedInterruptions || this.#host.unawaited.interruptedCount === 0) {
+      return reason;
+    }
     this.#hasRehearsedInterruptions = true;
     // A child, a `race` or a `map` throws only once it is undone, which no correction could take back.
     const copy = this.#hasInterruptedWork ? await this.#host.copy() : undefined;
@@ -92,7 +88,7 @@ export class MissingAwaits {
   /** Whether work that the return has left or interrupted may yet fail unhandled, or lead to a dropped step. */
   async mayLoseMore(): Promise<boolean> {
     const { pending, steps } = this.#host;
-    if (this.#host.isCleaningUp() && this.#host.unawaited.hasInterrupted) return true;
+    if (this.#host.isCleaningUp() && this.#host.unawaited.interruptedCount > 0) return true;
     if (this.#willCleanUp && this.#hasInterruptedWork) return true;
     const left = this.#leftRunning;
     while (left.length > 0 && pending.get(left.at(-1)!.name) === undefined) left.pop();
@@ -126,33 +122,19 @@ export class MissingAwaits {
       .flatMap((error) => this.#sleepByError.get(error) ?? [])
       .filter((name) => !this.#idleSleeps.has(name));
     const copy = sleeps.length > 0 ? await this.#host.copy(sleeps) : undefined;
-    if (copy === undefined || copy.#workCount > this.#workCount || copy.#awaitsWork) return;
-    if (await copy.#findLossSoFar(this.#idleSleeps) !== undefined) return;
+    if (copy === undefined || copy.#workCount > this.#workCount) return;
     for (const name of sleeps) this.#idleSleeps.add(name);
   }
 
-  /**
-   * Whether any code of a copy still waits for work. The copy runs none, so it cannot show what that code does next,
-   * which may depend on the sleep through a mere variable: a shield may poll until the sleep has set a flag.
-   */
-  get #awaitsWork(): boolean {
-    const { pending } = this.#host;
-    const isAwaited = ({ promise }: PendingCommand) => promise?.isUsed ?? true;
-    return this.#host.lateGroups().length > 0 || [...pending.steps(), ...pending.waits.values()].some(isAwaited);
-  }
-
-  /** How many steps the code has asked for. */
+  /** How much work the code has asked for, including what the return has interrupted or refused. */
   get #workCount(): number {
-    return this.#host.steps.size + this.#droppedCount;
+    const { steps, pending, unawaited } = this.#host;
+    return steps.size + pending.waits.size + unawaited.interruptedCount;
   }
 
   async #findLossSoFar(idleSleeps: ReadonlySet<unknown>): Promise<string | undefined> {
     const { activations, unawaited } = this.#host;
-    if (this.#droppedStep !== undefined && this.#host.possibleLosers() !== Infinity) {
-      return `its code has ended without awaiting the part that asks for "${this.#droppedStep}": ` +
-        "await that part, or put it into shield()";
-    }
-    if (!unawaited.hasInterrupted) return undefined;
+    if (unawaited.interruptedCount === 0) return undefined;
     for (const error of await activations.unhandled()) {
       const work = unawaited.workCutShortBy(error);
       if (work === undefined || idleSleeps.has(this.#sleepByError.get(error))) continue;

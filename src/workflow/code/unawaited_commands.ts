@@ -66,8 +66,8 @@ export interface UnawaitedHost {
 export class UnawaitedCommands {
   /** The action for each cancelled or abandoned step that has no outcome yet, by step name. */
   readonly actions: Map<string, UnawaitedAction> = new Map();
-  /** Whether the return has interrupted work; see {@linkcode UnawaitedCommands.errorAtReturn}. */
-  hasInterrupted = false;
+  /** How often the return has interrupted work; see {@linkcode UnawaitedCommands.errorAtReturn}. */
+  interruptedCount = 0;
   readonly #host: UnawaitedHost;
   /** The names of the commands whose outcomes the code no longer waits for. */
   readonly #ignoredCommands: Set<string> = new Set();
@@ -104,7 +104,7 @@ export class UnawaitedCommands {
   errorAtReturn(name: string | undefined): Error {
     const error = this.newError(RETURNED_MESSAGE);
     this.#interruptedWorkByError.set(error, name);
-    this.hasInterrupted ||= name !== undefined;
+    if (name !== undefined) this.interruptedCount++;
     return error;
   }
 
