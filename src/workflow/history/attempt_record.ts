@@ -32,6 +32,8 @@ export interface AttemptRecord {
   readonly sent?: number | undefined;
   /** The messages of failed attempts that may have changed their actors. */
   readonly changes?: readonly string[] | undefined;
+  /** Why the task is held until `retry()` or `skip()`; see `AttemptSends.ambiguity`. */
+  readonly ambiguity?: string | undefined;
   /** How often each read of a durable actor was repeated with a new idempotency key. */
   readonly renewals?: Readonly<Record<string, number>> | undefined;
   /** What an attempt has last passed to `save`, encoded. */
