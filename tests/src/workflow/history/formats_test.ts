@@ -12,6 +12,7 @@ import { assertAheadContinues } from "../fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
+import { assertIrreversibleStepsStay } from "../fixtures/irreversible.ts";
 import { assertForksContinue } from "../fixtures/forks.ts";
 import { assertGroupAdmissionsCount } from "../fixtures/group_admissions.ts";
 import { assertLentJobContinues } from "../fixtures/loan.ts";
@@ -85,6 +86,12 @@ Deno.test("failed jobs in a stored fixture keep the names of their failed steps"
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertFailedStepsStay(store);
+  }));
+
+Deno.test("orders in a stored fixture keep their irreversible steps, a stop that waits, and a stored hold", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertIrreversibleStepsStay(store);
   }));
 
 Deno.test("jobs in a stored fixture that yielded their slot or were interrupted during a shard drain resume", () =>
