@@ -317,6 +317,13 @@ const WORKFLOWS: Row[] = [
     laws: ["workflows: one key starts one workflow"],
   },
   {
+    says: "Once an `irreversible` step has succeeded",
+    laws: [
+      "workflows: an irreversible step keeps the earlier ones",
+      "repairs: an irreversible payment keeps the earlier ones",
+    ],
+  },
+  {
     says: "A step whose result is stored never runs again",
     laws: ["workflows: a stored step never runs again", "workflows: no step starts after its undo"],
   },

@@ -5,6 +5,8 @@
  */
 
 import type { Entities } from "@cinema/cinema/durable";
+import { observer } from "@cinema/cinema/observer";
+import { client, TOKEN } from "../../../src/observer/client.ts";
 import { parkAll } from "../../../support/parking.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import type { History } from "../runner/history.ts";
@@ -73,6 +75,7 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
       await Promise.all(working);
       await Promise.all(operators.values().map((operator) => operator.review()));
       for (const { books } of operators.values()) books.acceptsRefunds = true;
+      await cancelInBulk(edge.entities!);
       await windUp(edge, replicas);
     },
     read: (edge) => read(edge.entities!, [...operators.values()], reporting),
@@ -87,6 +90,16 @@ async function listOpen(entities: Entities) {
   return (await Promise.all(lists)).flat();
 }
 
+/** Cancels the running orders as the dashboard does. */
+async function cancelInBulk({ system }: Entities): Promise<void> {
+  using page = observer(system, { history: false, control: true, token: TOKEN });
+  const { post } = client(page, (promise) => promise);
+  for (const { name: kind } of Object.values(KINDS)) {
+    const { status, text } = await post({ action: "cancel", kind, filter: { status: "running" }, count: 1_000 });
+    if (status !== 200) throw new Error(text);
+  }
+}
+
 /** Cancels whatever is still stuck, so that the readers, the payments and the queues can be judged. */
 async function windUp(edge: Run, replicas: Replicas): Promise<void> {
   const entities = edge.entities!;
@@ -96,6 +109,8 @@ async function windUp(edge: Run, replicas: Replicas): Promise<void> {
       open.filter(({ kind }) => kind !== Reports).map(async ({ kind, key }) => {
         const ref = entities.at(kind, key);
         await ref.cancel("Wound up");
+        const status = await ref.status();
+        if (status.kind === "running" && status.irreversibleStep !== undefined) await ref.terminate("Wound up");
         await ref.resume();
         await ref.retry();
       }),

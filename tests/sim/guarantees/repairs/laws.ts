@@ -10,6 +10,8 @@ export const LAWS = {
   "a cancelled run begins no step":
     "Once cancel() has returned true, no repair or restart lets a step of that run begin.",
   "money balances": "A done run keeps its payments. An undone one refunds them, unless an operator has prevented that.",
+  "an irreversible payment keeps the earlier ones":
+    "No repair, single or in bulk, makes a run refund a payment before an irreversible one that it has attempted.",
   "no slot leaks": "When all workflows have ended, the queues are empty.",
   "a reader ends": "Each reader of output ends with its workflow, or fails because of a deletion or its own shutdown.",
   "a reader stays with its run": "A reader gets the items of the run that it has opened, until it gets a reset.",

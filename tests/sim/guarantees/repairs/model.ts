@@ -60,6 +60,11 @@ export function isUnderWay(state: State): boolean {
   return state.phase !== "none" && !hasEnded(state);
 }
 
+/** Whether the run has begun its irreversible stage, which never fails. */
+export function isMarked({ irreversibleStage = Infinity }: Program, { begun }: State): boolean {
+  return begun > irreversibleStage;
+}
+
 /** A start, which obeys the delay. */
 export function started(program: Program, state: State): State {
   return program.isDelayed ? { ...state, ...NEW_RUN, phase: "delayed" } : runAnew(program, state);
@@ -80,7 +85,7 @@ export function runFrom(program: Program, before: State, stage: number): State {
 }
 
 export function undoFrom(program: Program, before: State, stage: number): State {
-  if (stage < 0) return ended(program, before, "undone");
+  if (stage < 0 || stage === program.irreversibleStage) return ended(program, before, "undone");
   const { is, undoObstacle } = program.stages[stage]!;
   if (is !== "pay") return undoFrom(program, before, stage - 1);
   const state = { ...before, undoneFrom: stage };

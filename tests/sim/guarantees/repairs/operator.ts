@@ -55,6 +55,7 @@ export abstract class Operator {
     return (history) => {
       this.#checkMoney(history, sight);
       this.#checkCancels(history);
+      this.#checkIrreversible(history);
       for (const reader of this.#readers) reader.judge(history, this.possibleCount("delete") > 0);
     };
   }
@@ -118,6 +119,14 @@ export abstract class Operator {
     }
   }
 
+  #checkIrreversible(history: History<Law>): void {
+    const law = "an irreversible payment keeps the earlier ones";
+    for (const run of this.books.markedRuns) {
+      history.cover(law);
+      if (this.books.earlyRefundRuns.has(run)) history.violate(law, `${run} has refunded one`, this.program.order);
+    }
+  }
+
   /** Checks the payments of the last run, whose history has their ids. */
   #checkMoney(history: History<Law>, { status, history: stored }: Sight): void {
     if (status.isTerminated || (status.kind !== "done" && status.kind !== "undone")) return;
@@ -125,7 +134,9 @@ export abstract class Operator {
     for (const { index, name, status: fate, isUndoSkipped } of entries.filter(({ name }) => name.startsWith("pay"))) {
       const balance = this.books.balanceOf(entries[index - 1]!.result as string);
       // An operator can skip a payment before it has charged anything.
-      const isRight = status.kind === "done"
+      const isKept = status.kind === "done" ||
+        index <= entries.findIndex(({ name }) => name === status.irreversibleStep);
+      const isRight = isKept
         ? balance === 1 || (fate === "skipped" && balance === 0)
         : balance === 0 || (isUndoSkipped && balance === 1);
       history.cover("money balances");

@@ -40,6 +40,8 @@ export interface Program {
   readonly stages: readonly Stage[];
   /** Whether it throws a `Rejection` after its last stage. */
   readonly isRejected: boolean;
+  /** The stage whose payment is irreversible, if any. */
+  readonly irreversibleStage?: number;
 }
 
 export const VERBS = [
@@ -159,7 +161,11 @@ function drawProgram(dice: Dice, order: string): Program {
     return { is, obstacle, undoObstacle: dice.mostly(undefined, 0.4, ["fails", "rejected"]) };
   });
   const kind = dice.pick(["single", "repeatable"]);
-  return { order, kind, isDelayed: dice.chance(0.15), stages, isRejected: dice.chance(0.4) };
+  const program = { order, kind, isDelayed: dice.chance(0.15), stages, isRejected: dice.chance(0.4) };
+  if (dice.chance(0.7)) return program;
+  const first: Stage = { is: "pay", obstacle: undefined, undoObstacle: undefined };
+  const second: Stage = { ...first, obstacle: dice.pick([undefined, "fails", "flaps", "hangs"]) };
+  return { ...program, stages: [first, second, ...stages.slice(1)], irreversibleStage: 1 };
 }
 
 /** A program that writes its first output after a sleep. */

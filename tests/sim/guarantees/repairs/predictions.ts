@@ -3,7 +3,7 @@
  * @module
  */
 
-import { hasEnded, isUnderWay, NEW_RUN, runAnew, runFrom, started, type State, undoFrom } from "./model.ts";
+import { hasEnded, isMarked, isUnderWay, NEW_RUN, runAnew, runFrom, started, type State, undoFrom } from "./model.ts";
 import type { Move, Program, Verb } from "./plan.ts";
 
 export interface Prediction {
@@ -39,6 +39,8 @@ const RULES: Readonly<Record<Verb, Rule>> = {
   pause: (_, state) => isUnderWay(state) && !state.isPaused && { ...state, isPaused: true },
   resume: (_, state) => state.isPaused && { ...state, isPaused: false, isBehind: false },
   cancel(program, state, { id }) {
+    // A refused cancel still drops the next run.
+    if (isMarked(program, state)) return state.hasNextRun ? undefined : false;
     // The answer says whether the workflow ends undone, for whatever reason.
     if (!isUnderWay(state)) return state.phase === "undone" && state;
     if (state.phase === "undoing") return undefined;
@@ -46,7 +48,11 @@ const RULES: Readonly<Record<Verb, Rule>> = {
   },
   terminate: (_, state, { id }) =>
     isUnderWay(state) && { ...state, phase: "undone", isPaused: false, hasNextRun: false, reason: id },
-  rerun: (program, state) => state.phase === "undone" && runAnew(program, state),
+  rerun(program, state) {
+    if (state.phase !== "undone") return false;
+    const isCutShort = state.reason !== undefined && state.begun - 1 === program.irreversibleStage;
+    return isMarked(program, state) && !isCutShort ? "rejected" : runAnew(program, state);
+  },
   fork(program, state, move) {
     const { stage } = move;
     const key = forkKeyOf(move);

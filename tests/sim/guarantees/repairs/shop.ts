@@ -34,6 +34,9 @@ export class Books {
   readonly refunded: Set<string> = new Set();
   /** The id of the run of each attempt after the first step, in order. */
   readonly attempts: string[] = [];
+  /** The runs that have attempted their irreversible payment, and those that have tried to refund an earlier one. */
+  readonly markedRuns: Set<string> = new Set();
+  readonly earlyRefundRuns: Set<string> = new Set();
   /** For each payment, the idempotency keys with which it was charged. */
   readonly #charges: Map<string, Set<string>> = new Map();
   /** Whether the obstacles of the undos are gone. */
@@ -87,6 +90,8 @@ async function fulfil(program: Program, ctx: WorkflowContext<Program>, host: Run
   });
   const run = runIdOf(ctx.key, firstId);
   const results: string[] = [];
+  const { irreversibleStage = Infinity } = program;
+  let nextStage = 0;
   for (const [index, stage] of program.stages.entries()) {
     const id = await ctx.step(idStepOf(index), ({ idempotencyKey }) => {
       books.attempts.push(run);
@@ -99,16 +104,23 @@ async function fulfil(program: Program, ctx: WorkflowContext<Program>, host: Run
       const chunk = `${run} ${payStepOf(index)}`;
       const attempt = (step: StepContext) => {
         books.attempts.push(run);
+        if (index === irreversibleStage) books.markedRuns.add(run);
         return pay(payment, chunk, step);
       };
+      const undo = () => {
+        if (index < irreversibleStage) books.earlyRefundRuns.add(run);
+        // A fork, or a run whose payment was skipped, gets past that stage without an attempt.
+        if (nextStage > irreversibleStage) books.markedRuns.add(run);
+        refund(payment);
+      };
       const result = await ctx.step(payStepOf(index), attempt, {
-        undo: () => refund(payment),
-        abortOnCancel: true,
+        ...index === irreversibleStage ? { irreversible: true } : { undo, abortOnCancel: true },
         // A write of output can fail with the store, and that must not leave the step stuck.
         backoff: (_, error) => `${error}`.includes(`${PROVIDER} fails`) ? DAY_MS : FLAP_MS,
       });
       results.push(result);
     }
+    nextStage = index + 1;
   }
   if (program.isRejected) throw new Rejection(`Out of stock in ${run}`);
   return { run, chunks: results.filter((result) => result.startsWith(run)) };

@@ -123,6 +123,7 @@ async function read(entities: Entities, record: WorkflowRecord, setup: Setup): P
       checkStart(history, record, dossier, status);
       steps.checkRestarts(dossier, setup);
       steps.checkStops(dossier, setup);
+      steps.checkIrreversible(dossier);
       if (!isEnd(status)) continue;
       checkEnd(history, dossier, status, setup);
       checkMessages(history, record, dossier, status);

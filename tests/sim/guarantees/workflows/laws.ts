@@ -13,7 +13,7 @@ export const LAWS = {
   "a cancellation ends the attempts":
     "Outside a shield, a cancelled step without an undo begins no attempt, and one with an undo has at most ten.",
   "no attempt begins after the timeout":
-    "Outside a shield, no step without an undo begins after its workflow's timeout.",
+    "Outside a shield, no step without an undo begins after its workflow's timeout, unless one is irreversible.",
   "nothing is undone without a reason": "Only a client, a timeout, a rejection, a parent or a busy queue undoes it.",
   "a message is received once": "A workflow receives each message at most once, however often it is sent with its key.",
   "an accepted message is received or reported": "A workflow receives each accepted message, or reports it at its end.",
@@ -25,12 +25,15 @@ export const LAWS = {
   "a step has one key": "All attempts of a step have the same idempotency key.",
   "a step's message is handled once": "Each message through a step's at is handled once, and has one reply.",
   "a tell arrives": "Each stored tell of a workflow is handled.",
-  "each step is undone": "Each step with an effect is undone if its workflow is undone or it has lost a race.",
+  "each step is undone":
+    "Each step with an effect is undone if it has lost a race, or its workflow is undone and no irreversible step keeps it.",
+  "an irreversible step keeps the earlier ones":
+    "If an irreversible step has had its effect, no step or call before it is undone, and no cancel returns true.",
   "a done workflow undoes nothing": "No step of a done workflow is undone, unless it has lost a race.",
   "an undo gets the result": "An undo is given the stored result of its step.",
   "undos run in reverse order": "An undo starts only when those of all later steps have ended.",
   "no step starts after its undo": "No attempt of a step starts after its undo has started.",
-  "a child follows its parent": "The work of a called workflow stays if and only if its parent is done.",
+  "a child follows its parent": "The work of a called workflow stays if and only if its parent is done, or keeps it.",
   "a queue's limits hold": "No more jobs and steps run than limit, groupLimit and concurrency allow.",
   "no slot leaks": "When all workflows have ended, the queue is empty.",
   "each scheduled time runs once": "A schedule starts one run for each of its times.",

@@ -40,6 +40,7 @@ export interface Task {
   /** Such a step throws a `Rejection`, or uses up its tries if it has failures. */
   readonly isRejected: boolean;
   readonly abortOnCancel: boolean;
+  readonly isIrreversible: boolean;
 }
 
 /** A `bell` waits for a message without a timeout. A `bug` holds the workflow until it is retried. */
@@ -128,7 +129,26 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     return { kind: "order", ...drawMoment(dice, faults), key: `w${index}`, job, calls: drawCalls(dice, setup) };
   });
   const interrupted = faults.flatMap((fault, index) => drawInterrupted(dice, fault, `f${index}`));
-  return { setup, steps: [...faults, ...orders, ...interrupted, ...drawBacklog(dice)].sort((a, b) => a.at - b.at) };
+  const backlog = drawBacklog(dice);
+  const marked = orders.map((order) => dice.chance(0.4) ? { ...order, job: withIrreversible(dice, order.job) } : order);
+  return { setup, steps: [...faults, ...marked, ...interrupted, ...backlog].sort((a, b) => a.at - b.at) };
+}
+
+/** Makes some steps of a program and of its children irreversible, or lets it begin with a charge and a shipment. */
+function withIrreversible(dice: Dice, job: Job): Job {
+  const irreversible = (task: Task): Task => ({ ...task, isIrreversible: true, hasUndo: false, abortOnCancel: false });
+  if (dice.chance(0.4)) {
+    const charge = { ...drawTask(dice, "pay", false), hasUndo: true };
+    const shipment = irreversible(drawTask(dice, "send", true));
+    return { ...job, actions: [charge, shipment, ...job.actions] };
+  }
+  const maybe = (task: Task): Task => dice.chance(0.4) ? irreversible(task) : task;
+  const actions = job.actions.map((action): Action => {
+    if (action.is === "step") return maybe(action);
+    if ("job" in action) return { ...action, job: withIrreversible(dice, action.job) };
+    return "parts" in action ? { ...action, parts: action.parts.map(maybe) } : action;
+  });
+  return { ...job, actions };
 }
 
 export function isShielded({ actions }: Job, { name }: Task): boolean {
@@ -270,5 +290,6 @@ function drawTask(dice: Dice, name: string, mayReject: boolean): Task {
     hasUndo: dice.chance(0.6),
     isRejected,
     abortOnCancel: dice.chance(0.15),
+    isIrreversible: false,
   };
 }

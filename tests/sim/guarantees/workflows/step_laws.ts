@@ -59,13 +59,34 @@ export class StepJudge {
     const deadline = attempts[0]!.beganAt + (timeout ?? Infinity) * CLOCK_DRIFT_MAX;
     if (cancelledSince < Infinity) this.#history.cover("a cancellation ends the attempts");
     if (timeout !== null) this.#history.cover("no attempt begins after the timeout");
+    const firstIrreversible = job.actions.findIndex((action) => tasksOf(action).some((task) => task.isIrreversible));
     for (const { id, began, beganAt, number, run } of attempts) {
       const task = job.actions.flatMap(tasksOf).find(({ name }) => id.endsWith(` ${name}`))!;
-      if (isShielded(job, task)) continue;
+      if (isShielded(job, task) && !task.isIrreversible) continue;
+      const position = job.actions.findIndex((action) => tasksOf(action).includes(task));
+      const mayBeMarked = firstIrreversible >= 0 && (position >= firstIrreversible || job.repeats > 0);
       const text = `begins attempt ${number} on ${run.name}`;
       const isAllowed = task.hasUndo && number <= 10;
       if (began > cancelledSince && !isAllowed) this.#violate("a cancellation ends the attempts", id, text);
-      if (beganAt > deadline && !task.hasUndo) this.#violate("no attempt begins after the timeout", id, text);
+      if (beganAt <= deadline || task.hasUndo || mayBeMarked) continue;
+      this.#violate("no attempt begins after the timeout", id, text);
+    }
+  }
+
+  /** This holds however the workflow ends, even if it is terminated. */
+  checkIrreversible(dossier: Dossier): void {
+    const { key, job, isCancelled } = dossier;
+    const law = "an irreversible step keeps the earlier ones";
+    const keptCount = this.#keptCountOf(dossier);
+    if (keptCount === undefined) return;
+    if (isCancelled) this.#violate(law, key, "has accepted a cancel");
+    for (const action of job.actions.slice(0, keptCount)) {
+      const winner = action.is === "race" ? this.#record.valueOf(`${key} r0 ${action.name}`) : undefined;
+      const kept = action.is === "call" ? [action] : tasksOf(action).filter(({ name }) => name === (winner ?? name));
+      for (const { name } of kept) {
+        this.#history.cover(law);
+        if (this.#undosOf(`${key} r0 ${name}`).length > 0) this.#violate(law, `${key} r0 ${name}`, "is undone");
+      }
     }
   }
 
@@ -80,31 +101,45 @@ export class StepJudge {
   }
 
   /** The effects of a done workflow stay, and those of an undone one are all undone, in reverse order. */
-  checkEffects({ key, job }: Dossier, end: End): void {
+  checkEffects(dossier: Dossier, end: End): void {
+    const { key, job } = dossier;
     // `again` ends the chance to undo. Without a trace of the last round, it is unknown whether that has started.
     if (job.repeats > 0 && !this.#record.attempts.some(({ id }) => id.startsWith(`${key} r0 `))) return;
-    for (const action of job.actions) {
+    const keptCount = end === "done" ? Infinity : this.#keptCountOf(dossier) ?? 0;
+    for (const [position, action] of job.actions.entries()) {
       const id = `${key} r0 ${action.name}`;
       const fact = this.#record.valueOf(id);
       const isTold = action.is === "tell" && fact !== undefined;
       if (isTold) this.#history.cover("a tell arrives");
       if (isTold && !this.#handled.has(id)) this.#violate("a tell arrives", id, "is missing");
       for (const task of tasksOf(action)) {
-        const isKept = end === "done" && (action.is !== "race" || fact === task.name);
+        const isKept = position < keptCount && (action.is !== "race" || fact === task.name);
         this.#checkTask(`${key} r0 ${task.name}`, task, isKept);
       }
     }
     this.#checkUndoOrder(job.actions.filter(({ is }) => is === "step").map(({ name }) => `${key} r0 ${name}`));
   }
 
-  /** The work of a called child stays if and only if its parent is done. */
+  /** The work of a called child stays if and only if its parent is done, or keeps it by an irreversible step. */
   checkChild({ key, parent }: Dossier, end: End, parentStatus: string | undefined): void {
     if (parent?.is !== "call" || !parent.id.includes(" r0 ")) return;
     const isUndone = this.#undosOf(parent.id).some(({ hasSucceeded }) => hasSucceeded);
     this.#history.cover("a child follows its parent");
-    if ((end === "done" && !isUndone) === (parentStatus === "done")) return;
+    const caller = this.#record.dossiers.get(parent.key)!;
+    const position = caller.job.actions.findIndex(({ name }) => parent.id.endsWith(` ${name}`));
+    const isKept = parentStatus === "done" || position < (this.#keptCountOf(caller) ?? 0);
+    if ((end === "done" && !isUndone) === isKept) return;
     const text = `${key} is ${end}, its call is ${isUndone ? "" : "not "}undone, and its parent is ${parentStatus}`;
     this.#history.violate("a child follows its parent", text, key, parent.key);
+  }
+
+  /** How many actions of the last round come before an irreversible step that has had its effect, if there is one. */
+  #keptCountOf({ key, job }: Dossier): number | undefined {
+    const hasEffect = ({ name, isIrreversible }: Task) =>
+      isIrreversible &&
+      this.#record.attempts.some(({ id, hasSucceeded }) => id === `${key} r0 ${name}` && hasSucceeded);
+    const position = job.actions.findLastIndex((action) => tasksOf(action).some(hasEffect));
+    return position < 0 ? undefined : position;
   }
 
   #checkTask(id: string, task: Task, isKept: boolean): void {
