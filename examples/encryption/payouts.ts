@@ -29,9 +29,8 @@ export function hostPayouts(entities: Entities, keyring: Keyring, bank: Bank): v
     const account = keyring.decrypt(payout.account);
     const encryptedHolder = await step("look up", async () => keyring.encrypt(await bank.holderOf(account)));
     const holder = keyring.decrypt(encryptedHolder);
-    // A payout cannot be undone. That is safe here, because no earlier step has an undo that would refund it.
     return await step("pay", async ({ idempotencyKey }) => {
       return keyring.encrypt(await bank.pay({ account, holder, cents: payout.cents, idempotencyKey }));
-    });
+    }, { irreversible: true });
   }, { steps: { around: (_, run) => keyring.encryptErrors(run) } });
 }

@@ -109,7 +109,7 @@ export const Parcels: Workflow<Order, void> = workflow<Order>("parcel");
 /** The orders. The result is the amount paid. If the parcel is rejected, the earlier steps are undone. */
 export const Orders: WorkflowWithCode<Order, number> = workflow("order", async (order: Order, ctx) => {
   const cents = await takeAndCharge(order, ctx);
-  await ctx.call(Parcels, ctx.key, order);
+  await ctx.call(Parcels, ctx.key, order, { irreversible: true });
   return cents;
 });
 
@@ -135,10 +135,8 @@ export function hostShop(entities: Entities, ship: Ship): void {
   entities.host(Carts, () => new Cart({ items: {}, orders: 0 }));
   entities.host(Accounts, () => new Account(new Balance()));
   entities.host(Shelves, () => new Shelf({ left: 0 }));
-  // This step has no undo, which is safe only because the shop never cancels an order and sets no timeout. Otherwise an
-  // order could be both refunded and shipped, so this step and the call of `Parcels` would each need an undo.
   const shipping = (order: Order, { step }: WorkflowContext<Order>) =>
-    step("ship", ({ idempotencyKey }) => ship(order, idempotencyKey));
+    step("ship", ({ idempotencyKey }) => ship(order, idempotencyKey), { irreversible: true });
   // The parcel service gets ten requests at a time, from all nodes together, and customers take turns.
   entities.host(workflow(Parcels.name, shipping), { queue: { concurrency: 10, group: ({ customer }) => customer } });
   // Orders that were started by the earlier version of this code ship without a child workflow.

@@ -15,7 +15,7 @@ export const Orders = workflow("order", async (count: number, { step, sleep, sho
   await step("ship", () => {
     if (count === 3) throw new Error("The label printer is jammed"); // you will repair this later
     console.log("Shipped");
-  });
+  }, { irreversible: true }); // from here on, the order cannot be cancelled
   show("On its way");
   return "Your parcel is on its way";
 });
