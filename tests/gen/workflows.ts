@@ -85,6 +85,7 @@ await import("../src/workflow/steps/actor_calls_test.ts");
 await import("../src/workflow/steps/attempt_waits_test.ts");
 await import("../src/workflow/steps/backoff_test.ts");
 await import("../src/workflow/steps/cancel_rules_test.ts");
+await import("../src/workflow/steps/irreversible_test.ts");
 await import("../src/workflow/steps/max_steps_test.ts");
 await import("../src/workflow/steps/pending_steps_test.ts");
 await import("../src/workflow/steps/retries_test.ts");

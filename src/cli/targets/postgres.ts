@@ -63,10 +63,13 @@ class InboxWriter implements StoreWriter {
   async cancel(address: KindAndKey, reason: string | undefined): Promise<Changed> {
     if (await this.#typeOf(address) === "actor") throw refusal("cancel", address, IS_ACTOR);
     const status = await this.#statusOf(address);
-    // Otherwise a mistyped key would cancel whatever is started under it within a day.
     if (status === "none") throw noWorkflow(address);
     if (ENDED.includes(status)) throw refusal("cancel", address, HAS_ENDED);
-    const { error = "" } = status === "held" ? await this.#caller.status(kindFor(address), address.key) : {};
+    const stored = await this.#caller.status(kindFor(address), address.key);
+    if (stored.irreversibleStep !== undefined) {
+      throw refusal("cancel", address, `its irreversible step "${stored.irreversibleStep}" has begun`);
+    }
+    const error = status === "held" ? stored.error ?? "" : "";
     await this.#caller.cancel(kindFor(address), address.key, reason);
     // The inbox gives no reply, but a cancel is known not to end this kind of hold.
     const advice = adviceFor(error);

@@ -110,11 +110,6 @@ export class DeliveryRetries {
     this.#options = options;
   }
 
-  /** The number of messages that count towards `RETRIES_MAX`. */
-  get size(): number {
-    return this.#budgetedCount;
-  }
-
   /** Counts and reports a failure. A `Rejection` counts as handled, and a `Postponement` is already logged. */
   failed(pending: DeliveryState, error: unknown): void {
     const { emit, probe } = this.#options;

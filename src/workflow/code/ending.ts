@@ -18,7 +18,7 @@ import type { Branch } from "./branch.ts";
 import { Branches, type BranchesHost } from "./branches.ts";
 import { LateCalls } from "./late_calls.ts";
 import { LenientEnd } from "./lenient_end.ts";
-import { MissingAwaits } from "./missing_awaits.ts";
+import { MissingAwaits, type SparedSleeps } from "./missing_awaits.ts";
 import { RETURNED_MESSAGE, UnawaitedCommands, type UnawaitedHost } from "./unawaited_commands.ts";
 import type { PendingCommand } from "./pending.ts";
 import { UnhandledErrors, type UnhandledHost } from "./unhandled.ts";
@@ -34,10 +34,10 @@ export interface EndingHost
   readonly beganStrict: boolean;
   /** See `MissingAwaitsHost.possibleLosers`. */
   possibleLosers(): number;
-  /** In a copy, the names of the sleeps that the return ends instead of cancelling them. */
-  readonly skippedSleeps: readonly string[] | undefined;
+  /** Set only in a copy. */
+  readonly sparedSleeps: SparedSleeps | undefined;
   /** Replays the code up to the same point, in an execution that runs no step and stores nothing. */
-  copy(isLenientEnd: boolean, skippedSleeps?: readonly string[]): Promise<CodeEnding | undefined>;
+  copy(isLenientEnd: boolean, sparedSleeps?: SparedSleeps): Promise<CodeEnding | undefined>;
   /** Lets the code run until it waits again, and then calls {@linkcode CodeEnding.windDown}. */
   activate(act: () => void): Promise<void>;
 }
@@ -326,7 +326,8 @@ export class CodeEnding {
   }
 
   #handlePendingAtReturn(command: PendingCommand): void {
-    if (this.#host.skippedSleeps?.includes(command.name)) command.reject = () => command.resolve(undefined);
+    const spared = this.#host.sparedSleeps;
+    if (spared?.names.includes(command.name)) command.reject = spared.end ? () => command.resolve(undefined) : () => {};
     (this.lenientFor(command.branch) ?? this.#useUnawaited()).leave(command);
     if (this.#isStrict) this.#useMissingAwaits().notePending(command);
   }
@@ -366,8 +367,8 @@ export class CodeEnding {
       lateCommands: () => this.#lateCommands().filter(({ branch }) => !branch?.isCancelled),
       isCleaningUp: () => this.#branches?.isCleaningUp ?? false,
       lateGroups: () => this.#branches?.lateGroups ?? [],
-      copy: (skippedSleeps) =>
-        copy(!this.#isStrict, skippedSleeps).then((ending) => ending && ending.#useMissingAwaits()),
+      copy: (sparedSleeps) =>
+        copy(!this.#isStrict, sparedSleeps).then((ending) => ending && ending.#useMissingAwaits()),
     });
   }
 

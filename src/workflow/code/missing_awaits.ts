@@ -17,6 +17,12 @@ import type { BranchGroup } from "./branch_group.ts";
 import type { PendingCommand, PendingCommands, Step } from "./pending.ts";
 import type { UnawaitedCommands } from "./unawaited_commands.ts";
 
+/** The sleeps that the return does not cancel in a copy. They either end at the return, or never. */
+export interface SparedSleeps {
+  readonly names: readonly string[];
+  readonly end: boolean;
+}
+
 /** What `MissingAwaits` needs from an execution whose code has returned. */
 export interface MissingAwaitsHost {
   readonly activations: Activations;
@@ -36,11 +42,8 @@ export interface MissingAwaitsHost {
   isCleaningUp(): boolean;
   /** Lets the code run until it waits again. */
   activate(act: () => void): Promise<void>;
-  /**
-   * Replays the code up to the same point, but ends the `skippedSleeps` instead of cancelling them. Returns nothing if
-   * the code does not repeat itself.
-   */
-  copy(skippedSleeps?: readonly string[]): Promise<MissingAwaits | undefined>;
+  /** Replays the code up to the same point. Returns nothing if the code does not repeat itself. */
+  copy(sparedSleeps?: SparedSleeps): Promise<MissingAwaits | undefined>;
 }
 
 /** Decides whether one execution of a workflow's code has lost work by returning, or still may. Created lazily. */
@@ -52,6 +55,8 @@ export class MissingAwaits {
   readonly #sleepByError: Map<unknown, string> = new Map();
   /** The cancelled sleeps that no work would have followed, such as a timeout that only sets a flag. */
   readonly #idleSleeps: Set<string> = new Set();
+  /** The `#workCount` at which they were found. */
+  #idleSince = 0;
   #hasRehearsedInterruptions = false;
   /** Whether interrupted work will clean up before it throws, so that the rehearsal could not see its error. */
   #willCleanUp = false;
@@ -69,8 +74,8 @@ export class MissingAwaits {
 
   /** Returns the reason to hold the workflow, if its return has dropped work or is cancelling some. */
   async findLoss(): Promise<string | undefined> {
-    // What follows a sleep may also wait for other work, so it shows only once that work has ended.
-    if (this.#host.pending.size === 0) this.#idleSleeps.clear();
+    // What follows a sleep may also wait for other work. So look again at the end, and whenever that work has doubled.
+    if (this.#host.pending.size === 0 || this.#workCount > 2 * this.#idleSince) this.#idleSleeps.clear();
     if (this.#sleepByError.size > 0) await this.#findIdleSleeps();
     const reason = await this.#findLossSoFar(this.#idleSleeps);
     if (reason !== undefined || this.#hasRehearsedInterruptions || this.#host.unawaited.interruptedCount === 0) {
@@ -93,6 +98,7 @@ export class MissingAwaits {
     const left = this.#leftRunning;
     while (left.length > 0 && pending.get(left.at(-1)!.name) === undefined) left.pop();
     if (left.length === 0) return false;
+    if (this.#idleSleeps.size > 0) return true;
     return steps.get(left.at(-1)!.name)!.order >= this.#host.possibleLosers() || await this.hasUnawaitedStep();
   }
 
@@ -116,13 +122,17 @@ export class MissingAwaits {
     return (await activations.unhandled()).length > 0 ? name : undefined;
   }
 
-  /** Rehearses the end of the cancelled sleeps whose errors nothing has caught. */
+  /** Rehearses what would have followed the cancelled sleeps whose errors nothing has caught. */
   async #findIdleSleeps(): Promise<void> {
     const sleeps = (await this.#host.activations.unhandled())
       .flatMap((error) => this.#sleepByError.get(error) ?? [])
       .filter((name) => !this.#idleSleeps.has(name));
-    const copy = sleeps.length > 0 ? await this.#host.copy(sleeps) : undefined;
-    if (copy === undefined || copy.#workCount > this.#workCount) return;
+    if (sleeps.length === 0) return;
+    const ended = await this.#host.copy({ names: sleeps, end: true });
+    // Work may also follow only if the sleep loses a race.
+    const endless = await this.#host.copy({ names: sleeps, end: false }) ?? this;
+    if (ended === undefined || Math.max(ended.#workCount, endless.#workCount) > this.#workCount) return;
+    this.#idleSince = this.#workCount;
     for (const name of sleeps) this.#idleSleeps.add(name);
   }
 

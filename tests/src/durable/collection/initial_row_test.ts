@@ -214,5 +214,6 @@ Deno.test("A field that has left the initial row is not added to the rows that w
 Deno.test("A rename without a migration is still found after an unrelated migration", async () => {
   const store = await storeWith({ euros: 5 });
   for (const initial of [{ euros: 0 }, { cents: 0 }]) await (await open(store, { initial }))[Symbol.asyncDispose]();
-  assertStringIncludes((await mismatchesOf(store, { cents: 0 }, [{}]))[0]!, "has dropped euros, and has added cents");
+  const [mismatch] = await mismatchesOf(store, { cents: 0 }, [{ state: (old) => old }]);
+  assertStringIncludes(mismatch!, "has dropped euros, and has added cents");
 });

@@ -78,3 +78,36 @@ Deno.test("a loop of runLater(0) does not overtake waiting messages", async () =
   await process.clock.advance(10_000);
   assertEquals(await process.run(job.work({ id: 0, ms: 1 })), 20);
 });
+
+Deno.test("tells to many slow actors wait in the store, delay no other kind, and arrive in order", async () => {
+  const [begun, store] = [[] as number[], new FaultyStore(new AuditedStore())];
+  let pages = 0;
+  await using process = await start(begun, store);
+  store.failsRead = (method) => (pages += Number(method === "tells"), false);
+  for (const round of upTo(3)) {
+    await process.act("list", (ctx) => {
+      for (const n of upTo(1_100)) ctx.tell(Workers, `${n}`, { type: "work", id: 10 * n + round, ms: 20_000 });
+    });
+  }
+  await assertOthersGoOn(process);
+  const begunInWindow = begun.length;
+  await process.clock.advance(200_000);
+  const rounds = Map.groupBy(begun, (id) => Math.floor(id / 10)).values().map((ids) => ids.map((id) => id % 10).join());
+  assertEquals(
+    { begunInWindow, count: begun.length, orders: [...new Set(rounds)] },
+    { begunInWindow: 1_000, count: 3_300, orders: ["0,1,2"] },
+  );
+  assert(pages <= 10, `${pages} pages`);
+});
+
+Deno.test("an overdue timer waits for an earlier tell that its kind's full window has left in the store", async () => {
+  const begun: number[] = [];
+  await using process = await start(begun);
+  await ask(process.entities.at(Workers, "a")).plan({ count: 1, ms: 0 });
+  await process.act("list", (ctx) => {
+    for (const n of upTo(1_000)) ctx.tell(Workers, `${n}`, { type: "work", id: 2, ms: 5_000 });
+    ctx.tell(Workers, "a", { type: "count", id: 1 });
+  });
+  await process.clock.advance(10_000);
+  assertEquals(begun.filter((id) => id < 2), [1, 0]);
+});

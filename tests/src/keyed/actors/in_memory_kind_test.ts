@@ -315,7 +315,7 @@ Deno.test("in one process, a stored tell is handled once, however long its in-me
 });
 
 /** Stores tells for in-memory actors that hang, each with one for a durable actor. Returns how many of those arrive. */
-async function bookedBesideHungActors(tells: number, options: { handlerTimeout?: number }): Promise<number> {
+async function bookedBesideHungActors(tells: number): Promise<number> {
   await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
   const entities = await Entities.open(system, { store: new AuditedStore() });
   let booked = 0;
@@ -339,7 +339,7 @@ async function bookedBesideHungActors(tells: number, options: { handlerTimeout?:
   }
   entities.host(Senders, () => new Shop({}));
   entities.host(Ledgers, () => new Ledger({}));
-  entities.hostInMemory(Sums, () => new Hung(), options);
+  entities.hostInMemory(Sums, () => new Hung());
   for (let n = 0; n < tells / 100; n++) await entities.at(Senders, "a").send(add(n));
   await system.clock.advance(600_000);
   const result = booked;
@@ -348,60 +348,9 @@ async function bookedBesideHungActors(tells: number, options: { handlerTimeout?:
 }
 
 Deno.test("in-memory actors that hang with 10,000 stored tells delay no tell to a durable actor", async () => {
-  assertEquals(await bookedBesideHungActors(10_000, {}), 100);
+  assertEquals(await bookedBesideHungActors(10_000), 100);
 });
 
-longTest("a handlerTimeout keeps in-memory actors with even more tells from blocking others for good", async () => {
-  using _ = recordLog();
-  assertLess(await bookedBesideHungActors(13_000, {}), 130);
-  const remedy = { handlerTimeout: 100, strategy: SupervisorStrategy.restart(1_000, 1_000) };
-  assertEquals(await bookedBesideHungActors(13_000, remedy), 130);
-});
-
-/** Stores large tells for `count` in-memory actors, which each need `msOf` their key. Returns the next minute's log. */
-async function logOfLargeTells(
-  kind: string,
-  msOf: (key: string) => number,
-  count = 2_000,
-): Promise<{ code: string; subject: string }[]> {
-  using log = recordLog();
-  await using system = new VirtualSystem();
-  const entities = await Entities.open(system, { store: new AuditedStore() });
-  const Mailers = entity<Add & { readonly html?: string }>(kind);
-  class Mailer extends Actor<Add> {
-    readonly #ms: number;
-    constructor(ms: number) {
-      super();
-      this.#ms = ms;
-    }
-    async add(_: Add, ctx: Context<Add>): Promise<string> {
-      await ctx.sleep(this.#ms);
-      return "";
-    }
-  }
-  class Campaign extends DurableActor<Add, object> {
-    add({ n }: Add, ctx: DurableContext<Add>): string {
-      for (let key = 0; key < 100; key++) ctx.tell(Mailers, `${n}.${key}`, { ...add(n), html: "x".repeat(20_000) });
-      return "";
-    }
-  }
-  entities.host(Senders, () => new Campaign({}));
-  entities.hostInMemory(Mailers, (key) => new Mailer(msOf(key)));
-  for (let n = 0; n < count / 100; n++) await entities.at(Senders, "a").send(add(n));
-  await system.clock.advance(65_000);
-  const records = log.records.map(({ code, subject }) => ({ code, subject }));
-  await Promise.all([entities.close(), system.clock.advance(60_000)]);
-  return records;
-}
-
-longTest(
-  "in-memory actors whose stored tells hold up all others for 30 s are logged, once for their kind",
-  async () => {
-    assertEquals(await logOfLargeTells("slow", () => 70_000), [{ code: "tells-stuck", subject: "/slow" }]);
-    assertEquals(await logOfLargeTells("quick", () => 20_000), []);
-  },
-);
-
-longTest("a few slow in-memory actors are not logged while a burst to quicker ones keeps the outbox full", async () => {
-  assertEquals(await logOfLargeTells("mixed", (key) => key.endsWith("0") ? 70_000 : 20_000, 4_000), []);
+longTest("in-memory actors that hang with more stored tells than fit into memory delay no other kind", async () => {
+  assertEquals(await bookedBesideHungActors(13_000), 130);
 });

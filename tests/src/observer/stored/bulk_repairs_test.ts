@@ -202,3 +202,23 @@ Deno.test("a bulk repair checks the filter of jobs that wait in a queue, and the
   const { running, waiting } = await sim.run(entities.queue(Mails));
   assertEquals([running, waiting], [0, 0]);
 });
+
+Deno.test("a cancel spares the orders that have begun an irreversible step, and names that step for one", async () => {
+  const refunded: string[] = [];
+  const Shipments = workflow("shipment", async (ships: boolean, { key, sleep, step }) => {
+    await step("charge", () => {}, { undo: () => refunded.push(key) });
+    if (ships) await step("ship", () => {}, { irreversible: true });
+    await sleep(DAY);
+  });
+  const { post, settle, sim, entities } = await service((worker) => worker.host(Shipments));
+  await settle(Promise.all([entities.at(Shipments, "paid").start(false), entities.at(Shipments, "sent").start(true)]));
+  const { body } = await post({ action: "cancel", kind: "shipment", filter: { status: "running" }, count: 2 });
+  const single = await post({ action: "cancel", kind: "shipment", key: "sent" });
+  await sim.advance(1_000);
+  assertEquals({ changed: body.changed, status: single.status, refunded }, {
+    changed: 1,
+    status: 409,
+    refunded: ["paid"],
+  });
+  assertMatch(single.text, /its irreversible step \\"ship\\" has begun/);
+});

@@ -262,15 +262,15 @@ test("a timeout ends the retries of a child that was cancelled before, but spare
   }, async (job, clock, entities) => {
     entities.host(Children, async (_, { key, sleep, step }) => {
       if (key === "failing") await step("pay", fail, { undo: () => log.push(`refund at ${clock.now()}`) });
-      await sleep(90_000);
+      await sleep(30_000);
       await step("work", () => void log.push("worked"));
     });
     await job.start(1);
     await clock.advance(1_000);
     await job.cancel();
     await clock.advance(HOUR);
-    assertEquals([(await job.status()).kind, log], ["undone", ["refund at 60000", "worked"]]);
-  }, { options: { timeout: 60_000 } });
+    assertEquals([(await job.status()).kind, log], ["undone", ["refund at 20000", "worked"]]);
+  }, { options: { timeout: 20_000 } });
 });
 
 test("a shield() aborted by a timeout is reported and frees the queue slot, and terminate() ends one immediately", async () => {

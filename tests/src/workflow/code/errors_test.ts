@@ -1,7 +1,7 @@
-import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { Rejection } from "../../../../mod.ts";
 import { test } from "../../../support/pure.ts";
-import { type Code, endOf, live, outcomeOf } from "../jobs.ts";
+import { type Code, endOf, Jobs, live, newWorld, outcomeOf } from "../jobs.ts";
 
 const refuse = (): never => {
   throw new Rejection("No");
@@ -192,4 +192,50 @@ test("a workflow continues after it catches a step's Rejection, and may repeat a
     return "never";
   };
   assertEquals(await endOf(code), 'done: [0,1,"instead"]');
+});
+
+const WRONG_CALLS: Record<string, [Code, string]> = {
+  "an unknown option": [(_, { step }) => step("a", nothing, { label: "" } as never), 'has no option "label"'],
+  "no tries": [(_, { step }) => step("a", nothing, { tries: 0 }), "tries must be >= 1"],
+  "an invalid date": [(_, { sleepUntil }) => sleepUntil(new Date("soon")), "must be a finite number"],
+  "an empty race": [(_, { race }) => race([]), "Cannot race"],
+  "an invalid tag": [(_, { tag }) => tag({ count: 1 } as never), "tag"],
+  "an input that cannot be stored": [(_, { start }) => start(Jobs, "b", nothing), "the input"],
+  "early: true": [(_, { cancel }) => Reflect.apply(cancel, null, [Jobs, "b", "", { early: true }]), "in a step"],
+};
+
+/** Code that takes any error of `code` for a failed payment. */
+function catching(code: Code, effects: string[]): Code {
+  return async (input, ctx) => {
+    try {
+      await code(input, ctx);
+    } catch {
+      await ctx.step("apologize", () => void effects.push("apology"));
+    }
+    await ctx.receive("note");
+  };
+}
+
+for (const [name, [code, text]] of Object.entries(WRONG_CALLS)) {
+  test(`a call with ${name} holds the workflow inside try, and its catch runs no step`, async () => {
+    const effects: string[] = [];
+    assertMatch(await outcomeOf(catching(code, effects)), new RegExp(`^held: .*${text}`));
+    assertEquals(effects, []);
+  });
+}
+
+test("a wrong argument within the stored history holds only if the history does not go on from its catch", async () => {
+  const [wrong] = WRONG_CALLS["an unknown option"]!;
+  const earlier: Record<string, Code> = { running: refuse, held: (_, { step }) => step("a", nothing) };
+  for (const [expected, code] of Object.entries(earlier)) {
+    const world = newWorld();
+    await live(catching(code, []), (job, clock) => job.start(1).then(() => clock.advance(1_000)), world);
+    const { kind, error = "" } = await live(catching(wrong, []), async (job, clock) => {
+      await job.send({ type: "add", n: 1 });
+      await job.pause().then(() => job.resume());
+      await clock.advance(1_000);
+      return await job.status();
+    }, world);
+    assertEquals({ kind, isNamed: error.includes('no option "label"') }, { kind: expected, isNamed: kind === "held" });
+  }
 });

@@ -84,20 +84,8 @@ const LOSSES: Record<string, [Story, RegExp]> = {
   }, /"ship"/],
   "forEach() asks for a second step": [
     ({ does }) => ["pen", "ink"].forEach((item) => does(item).then(() => does("ship"))),
-    /^its code has ended without awaiting the part that asks for "ship": await that part, or put it into shield\(\)$/,
+    /^its code has ended without awaiting "ship": await it, or put it into shield\(\)\. If it need not finish, catch/,
   ],
-  "a catch hides the dropped step": [
-    ({ does }) => void does("charge").then(() => does("ship")).catch(nothing),
-    /"ship"/,
-  ],
-  "a catch hides the dropped step, after a race": [async ({ does, sleep }) => {
-    await Promise.race([does("check"), sleep(5 * MINUTE)]);
-    does("charge").then(() => does("ship")).catch(nothing);
-  }, /"ship"/],
-  "a catch hides the dropped step, after a failed Promise.all()": [async ({ does, refuses, sleep }) => {
-    await Promise.all([refuses("check"), sleep(5 * MINUTE)]).catch(nothing);
-    does("charge").then(() => does("ship")).catch(nothing);
-  }, /"ship"/],
   "a step that began before a race is refused": [async ({ refuses, sleep }) => {
     refuses("ship");
     await Promise.race([sleep(1), sleep(2)]);
@@ -131,26 +119,6 @@ const LOSSES: Record<string, [Story, RegExp]> = {
   "a step follows a sleep and then a running step": [({ does, sleep }) => {
     const charge = does("charge");
     sleep(MINUTE).then(() => charge).then(() => does("ship"));
-  }, /"sleep"/],
-  "a step follows a sleep and a shield together": [
-    ({ does, shield, sleep }) =>
-      void Promise.all([shield(() => does("charge")), sleep(MINUTE)]).then(() => does("ship")),
-    /"sleep"/,
-  ],
-  "a step follows a sleep and a sleeping shield together": [
-    ({ does, shield, sleep }) => void Promise.all([shield(() => sleep(1)), sleep(MINUTE)]).then(() => does("ship")),
-    /"sleep#2"/,
-  ],
-  "a step follows a sleep and a caught child together": [async ({ child, does, sleep }) => {
-    Promise.all([child().catch(nothing), sleep(20 * MINUTE)]).then(() => does("ship"));
-    await sleep(MINUTE);
-  }, /"sleep"/],
-  "a shield polls until a sleep has set a flag": [({ does, shield, sleep }) => {
-    let isLate = false;
-    sleep(5 * MINUTE).then(() => isLate = true);
-    shield(async () => {
-      while (!isLate) await does("poll");
-    });
   }, /"sleep"/],
   "a step follows a sleep and then the loser of a race": [async ({ does, sleep }) => {
     const charge = does("charge");
@@ -202,6 +170,31 @@ for (const [name, [story, reason]] of Object.entries(LOSSES)) {
   });
 }
 
+/** Losses that show only after work for which the result does not wait. */
+const LATE_LOSSES: Record<string, Story> = {
+  "a step follows a sleep and a shield together": ({ does, shield, sleep }) =>
+    void Promise.all([shield(() => does("charge")), sleep(MINUTE)]).then(() => does("ship")),
+  "a step follows a sleep and a sleeping shield together": ({ does, shield, sleep }) =>
+    void Promise.all([shield(() => sleep(1)), sleep(MINUTE)]).then(() => does("ship")),
+  "a step follows a sleep and a caught child together": async ({ child, does, sleep }) => {
+    Promise.all([child().catch(nothing), sleep(20 * MINUTE)]).then(() => does("ship"));
+    await sleep(MINUTE);
+  },
+  "a shield polls until a sleep has set a flag": ({ does, shield, sleep }) => {
+    let isLate = false;
+    sleep(5 * MINUTE).then(() => isLate = true);
+    shield(async () => {
+      while (!isLate) await does("poll");
+    });
+  },
+};
+
+for (const [name, story] of Object.entries(LATE_LOSSES)) {
+  test(`a missing await holds a workflow that has its result, if ${name}`, async () => {
+    assertMatch((await play(story)).error!, /without awaiting "sleep/);
+  });
+}
+
 const twoSteps = async ({ does }: Helpers): Promise<void> => {
   await does("first");
   await does("second");
@@ -232,6 +225,20 @@ const VALID: Record<string, [Story, number]> = {
     1,
   ],
   "the cancellation of a sleep is caught": [({ does, sleep }) => void sleep(1).then(() => does("a")).catch(nothing), 0],
+  "the cancellation of a later step is caught": [({ does }) => void does("a").then(() => does("b")).catch(nothing), 1],
+  "the cancellation of a later again() is caught": [
+    ({ again, does }) => void does("a").then(() => again("second round")).catch(nothing),
+    1,
+  ],
+  "nothing follows a sleep, beside a shield": [(ctx) => {
+    ctx.sleep(5 * MINUTE).then(nothing);
+    ctx.shield(() => twoSteps(ctx));
+  }, 0],
+  "nothing follows a sleep, beside a caught step": [({ does, sleep }) => {
+    sleep(5 * MINUTE).then(nothing);
+    does("mail").catch(nothing);
+  }, 1],
+  "nothing follows the race of a step and a sleep": [({ does, sleep }) => void Promise.race([does("a"), sleep(1)]), 1],
   "a hand-written timeout is pending": [({ does, sleep }) =>
     new Promise((resolve, reject) => {
       does("charge").then(resolve, reject);

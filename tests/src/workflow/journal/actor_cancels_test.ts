@@ -111,7 +111,7 @@ test("a cancellation that has found nothing does not cancel the starts of a minu
   });
 });
 
-test("a cancel() that returns true between a workflow's cancel and its start applies to that start", async () => {
+test("an early cancel() between a workflow's cancel and its start applies to that start", async () => {
   const world = newWorld();
   const Restarters = workflow("restarter", async (_: void, { cancel, sleep, start, key }) => {
     await cancel(Errands, key, "planned anew");
@@ -122,7 +122,7 @@ test("a cancel() that returns true between a workflow's cancel and its start app
     entities.host(Restarters);
     await entities.at(Restarters, "a").start();
     await world.clock.advance(100);
-    assertEquals(await entities.at(Errands, "a").cancel("not needed"), true);
+    assertEquals(await entities.at(Errands, "a").cancel("not needed", { early: true }), true);
     await world.clock.advance(HOUR);
     assertEquals(await outcomesOf(entities, ["a"]), { a: "not needed" });
   });
@@ -158,7 +158,7 @@ test("a client's cancel() applies to a start that was sent before it, and arrive
   });
 });
 
-test("a cancellation with early: true, or by a workflow, applies to an actor that cancels and starts", async () => {
+test("a cancellation with early: true applies to a later start, and a workflow's does not", async () => {
   const world = newWorld();
   await inProcess(world, async (entities) => {
     await entities.at(Errands, "early").cancel("not needed", { early: true });
@@ -166,8 +166,23 @@ test("a cancellation with early: true, or by a workflow, applies to an actor tha
     await world.clock.advance(HOUR);
     for (const key of ["early", "planned"]) await act(entities, key, "cancel start");
     await world.clock.advance(HOUR);
-    assertEquals(await outcomesOf(entities, ["early", "planned"]), { early: "not needed", planned: "not needed" });
+    assertEquals(await outcomesOf(entities, ["early", "planned"]), { early: "not needed", planned: "finished" });
   });
+});
+
+test("a workflow's cancellation spares a start that is sent later, although both wait for the kind to be hosted", async () => {
+  const world = newWorld();
+  await inProcess(world, async (entities) => {
+    await act(entities, "earlier", "start");
+    await world.clock.advance(MINUTE);
+    for (const key of ["earlier", "later"]) await entities.at(Planners, key).start(false);
+    await world.clock.advance(MINUTE);
+    await act(entities, "later", "start");
+    await world.clock.advance(MINUTE);
+    entities.host(Errands);
+    await world.clock.advance(HOUR);
+    assertEquals(await outcomesOf(entities, ["earlier", "later"]), { earlier: "planned anew", later: "finished" });
+  }, null);
 });
 
 test("given() shows a cancellation and a start among the tells, without their internal source", () => {

@@ -131,8 +131,10 @@ story(
 
 story("a child that is cancelled before its first step wakes its parent", async (entities) => {
   entities.host(Parcels, async (n, ctx) => (await act(ctx, "pack"), n));
-  entities.host(Orders, (n, { call, cancel }) => n === 0 ? cancel(Parcels, "p", "Not wanted") : call(Parcels, "p", n));
-  await run(entities, "0", 0);
+  entities.host(Orders, (n, { call }) => call(Parcels, "p", n));
+  if ((await entities.at(Parcels, "p").status()).kind === "none") {
+    await entities.at(Parcels, "p").cancel("Not wanted", { early: true });
+  }
   return await run(entities);
 }, "Not wanted");
 

@@ -434,14 +434,12 @@ test("a workflow that starts its own key warns once if the start is skipped or c
   }
 });
 
-test("a start that an earlier cancel aborts logs a warning if the kind has the rerun option", async () => {
+test("a workflow's cancellation of nothing does not undo a later start", async () => {
   for (const rerun of ["replace", undefined] as const) {
-    using log = recordLog();
-    await live((_, { cancel }) => cancel(Jobs, "b"), async (_, clock, entities) => {
+    await live((_, { key, cancel }) => key === "a" ? cancel(Jobs, "b") : undefined, async (_, clock, entities) => {
       for (const key of "ab") await at(entities, key).start(0).then(() => clock.advance(60_000));
-      assertEquals((await at(entities, "b").status()).kind, "undone");
+      assertEquals((await at(entities, "b").status()).kind, "done");
     }, { options: { rerun } });
-    assertEquals(log.records.map(({ message }) => message.includes("earlier cancel")), rerun ? [true] : []);
   }
 });
 

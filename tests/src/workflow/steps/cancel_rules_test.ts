@@ -39,6 +39,35 @@ test("a cancelled step with an undo has ten attempts in all, and its undo then g
   }
 });
 
+/** Cancels a job ten seconds after its first attempt has failed. Returns the times of its attempts and its undo. */
+async function timesAfterCancel(backoffMs: number, downtimeMs: number): Promise<string[]> {
+  const world = newWorld();
+  const times: string[] = [];
+  const codeOn = (clock: () => ManualClock): Code => (_, { step }) =>
+    step("charge", () => Promise.reject(new Error(`${times.push(`charge ${clock().now() / 1_000}`)}`)), {
+      backoff: () => backoffMs,
+      undo: () => times.push(`undo ${clock().now() / 1_000}`),
+    });
+  let current = world.clock;
+  await liveAndDie(codeOn(() => current), async (job, clock) => {
+    current = clock;
+    await job.start(1);
+    await clock.advance(10_000);
+    await job.cancel();
+    await clock.advance(downtimeMs === 0 ? HOUR : 1_000);
+  }, world);
+  current = world.clock;
+  await world.clock.advance(downtimeMs);
+  await live(codeOn(() => current), (_, clock) => clock.advance(HOUR), world);
+  return times.map((time) => time.replace(/\d{4,}.*/, "later"));
+}
+
+test("a cancelled step begins no attempt after a minute, and its undo does not wait for the backoff", async () => {
+  assertEquals(await timesAfterCancel(24 * HOUR, 0), ["charge 0", "undo 10"]);
+  assertEquals(await timesAfterCancel(30_000, 0), ["charge 0", "charge 30", "charge 60", "undo 60"]);
+  assertEquals(await timesAfterCancel(30_000, 24 * HOUR), ["charge 0", "undo later"]);
+});
+
 test("a step in a shield keeps all its retries after a cancellation", async () => {
   let attempts = 0;
   const recall = () => ++attempts < 15 ? Promise.reject(new Error("503")) : undefined;

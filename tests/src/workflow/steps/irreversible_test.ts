@@ -146,6 +146,31 @@ test("a replacement waits for a run that has begun an irreversible step", async 
   await assertOutcome({ code: order, act: startOther, options: { queue } }, twice);
 });
 
+test("a job with a timeout never marks a mail as failed that is delivered, whenever the timeout expires", async () => {
+  const code: Scene["code"] = async (shop, ctx) => {
+    try {
+      await ctx.sleep(SECOND);
+      await ctx.step("send", async ({ attempt }) => {
+        await delay(shop.clock, SECOND);
+        if (attempt === 1) throw new Error("451");
+        shop.effects.push("delivered");
+      }, { ...IRREVERSIBLE, tries: 5 });
+    } catch (error) {
+      await ctx.shield(() => ctx.step("mark as failed", () => void shop.effects.push("bounced")));
+      throw error;
+    }
+  };
+  const optionsOf = (timeout: number) => ({ timeout, queue: { concurrency: 10 } });
+  await assertOutcome({ code, options: optionsOf(500) }, { kind: "undone", effects: "bounced" });
+  for (const timeout of [1_500, 2_500, 3_500]) {
+    await assertOutcome({ code, options: optionsOf(timeout) }, {
+      kind: "done",
+      effects: "delivered",
+      irreversibleStep: "send",
+    });
+  }
+});
+
 // ----------------------------------------------------------------------------------------------------------- failures
 
 test("the steps before an irreversible step are undone if it fails", async () => {

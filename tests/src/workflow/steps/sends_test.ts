@@ -96,21 +96,39 @@ test("a stored rejection matches its class after the program is loaded anew in t
   }, world);
 });
 
-test("a retried step warns once if its identical messages cannot be told apart for deduplication", async () => {
+test("a retried step is not held if its identical messages can be told apart", async () => {
   const addTwo: Action = ({ at }) => at(Counters, "a").send({ type: "add", n: 2 });
-  const cases: [Action[][], number][] = [
-    [[[add, add, fail], [add, add, add]], 1],
-    [[[add, add]], 0],
-    [[[fail], [add, add]], 0],
-    [[[add, fail], [add, addTwo, addTwo]], 0],
-    [[[read, add, fail], [read, add, read]], 0],
-    [[[add, save, add, fail], [add, add]], 0],
+  const cases: Action[][][] = [
+    [[add, add]],
+    [[fail], [add, add]],
+    [[add, fail], [add, addTwo, addTwo]],
+    [[read, add, fail], [read, add, read]],
+    [[add, save, add, fail], [add, add]],
   ];
-  for (const [attempts, warnings] of cases) {
-    using log = recordLog();
-    assertEquals(await reportsOf(attempts), []);
-    assertEquals(log.records.filter(({ message }) => message.includes('identical "add"')).length, warnings);
-  }
+  for (const attempts of cases) assertEquals(await reportsOf(attempts), []);
+});
+
+test("a retry that skips finished rows is held, also after a restart, until it is retried by hand", async () => {
+  const world = newWorld();
+  const rows = new Set([1, 2, 3, 4]);
+  const code: Code = (_, { step }) =>
+    step("rows", async (ctx) => {
+      for (const row of [...rows]) {
+        if (row === 3 && ctx.attempt === 1) await fail();
+        await add(ctx);
+        rows.delete(row);
+      }
+    });
+  await live(code, (job, clock) => job.start(1).then(() => clock.advance(60_000)), world);
+  await live(code, async (job, clock) => {
+    await clock.advance(60_000);
+    const { kind, error } = await job.status();
+    assertEquals(kind, "held");
+    assertStringIncludes(error!, 'sent identical "add" messages to /counter/a');
+    await job.retry();
+    await clock.advance(60_000);
+    assertEquals((await job.status()).kind, "done");
+  }, world);
 });
 
 class Shelf extends DurableMethodActor<{ isLocked: boolean; boxes: number }> {

@@ -13,6 +13,8 @@ needs("read", "write");
 const put = (fields: object): Act => (actor) => void Object.assign(actor.state, fields);
 const read: Act = (actor) => ({ ...actor.state });
 
+const UNRELATED: Migration = { state: (old) => old };
+
 /** The migration that an error shows. */
 function migrationIn(error: string): Migration {
   assertMatch(error, /^ActorHeldError/);
@@ -24,8 +26,44 @@ Deno.test("a renamed field holds its actor, until the migration in the error is 
   await deploy(store, { state: { deep: { "in euros": 0 } } }, put({ deep: { "in euros": 100 } }));
   const state = { deep: { balance: 0 } };
   const migration = migrationIn(await deploy(store, { state }, read));
-  assertMatch(await deploy(store, { state, migrations: [{}] }, read), /^ActorHeldError/);
-  assertEquals(await deploy(store, { state, migrations: [{}, migration] }, read), { deep: { balance: 100 } });
+  assertMatch(await deploy(store, { state, migrations: [UNRELATED] }, read), /^ActorHeldError/);
+  assertEquals(await deploy(store, { state, migrations: [UNRELATED, migration] }, read), { deep: { balance: 100 } });
+});
+
+Deno.test("other keys in a dictionary of the initial state or an initial row hold no actor", async () => {
+  for (const [before, after] of [["2030", "2031"], ["eu-west", "us-east"]] as const) {
+    const store = new AuditedStore();
+    const releaseOf = (key: string): Release => ({ state: { by: { [key]: 0 } }, rows: { all: { by: { [key]: 0 } } } });
+    await deploy(store, releaseOf(before), ({ state, all }) => {
+      state.by[before] = 5;
+      all.set(0, { by: { [before]: 5 } });
+    });
+    const found = await deploy(store, releaseOf(after), ({ state, all }) => ({ state: state.by, row: all.get(0).by }));
+    assertEquals(found, { state: { [before]: 5, [after]: 0 }, row: { [before]: 5, [after]: 0 } });
+  }
+});
+
+Deno.test("an empty migration keeps a dropped field with its data, and excuses no later rename", async () => {
+  for (const place of ["state", "row"]) {
+    const store = new AuditedStore();
+    const releaseOf = (fields: object): Release => place === "state" ? { state: fields } : { rows: { all: fields } };
+    const stored = { nickname: "Ada", euros: 5 };
+    const readBack: Act = ({ state, all }) => ({ ...place === "state" ? state : all.get(0) });
+    await deploy(
+      store,
+      releaseOf({ nickname: "", euros: 0 }),
+      place === "state" ? put(stored) : ({ all }) => void all.set(0, stored),
+    );
+    const optional = releaseOf({ euros: 0, visits: 0 });
+    assertMatch(
+      await deploy(store, optional, readBack),
+      /^ActorHeldError.*an empty migration, \{\}\. If this is a rename/,
+    );
+    await deploy(store, { ...optional, migrations: [{}] });
+    const renamed = { ...releaseOf({ cents: 0, visits: 0 }), migrations: [{}] };
+    assertMatch(await deploy(store, renamed, readBack), /^ActorHeldError.*dropped euros/);
+    assertEquals(await deploy(store, { ...optional, migrations: [{}] }, readBack), { ...stored, visits: 0 });
+  }
 });
 
 Deno.test("a late migration that copies the old field and keeps it ends the hold", async () => {
@@ -90,8 +128,8 @@ Deno.test("a renamed field of a row fails its readers, until the migration in th
   assertEquals(await deploy(store, { rows }, ({ users }) => users.get("ada").blocked), false);
   const readEve: Act = ({ users }) => users.get("eve");
   const migration = migrationIn(await deploy(store, { rows }, readEve));
-  assertMatch(await deploy(store, { rows, migrations: [{}] }, readEve), /^ActorHeldError/);
-  assertEquals(await deploy(store, { rows, migrations: [{}, migration] }, readEve), { blocked: true });
+  assertMatch(await deploy(store, { rows, migrations: [UNRELATED] }, readEve), /^ActorHeldError/);
+  assertEquals(await deploy(store, { rows, migrations: [UNRELATED, migration] }, readEve), { blocked: true });
 });
 
 Deno.test("a replaced collection holds its actor, until a release declares both", async () => {
