@@ -75,7 +75,7 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
       await Promise.all(working);
       await Promise.all(operators.values().map((operator) => operator.review()));
       for (const { books } of operators.values()) books.acceptsRefunds = true;
-      await cancelInBulk(edge.entities!);
+      await cancelInBulk(replicas.fleet.up.find((run) => run !== edge)!.entities!);
       await windUp(edge, replicas);
     },
     read: (edge) => read(edge.entities!, [...operators.values()], reporting),
@@ -90,7 +90,7 @@ async function listOpen(entities: Entities) {
   return (await Promise.all(lists)).flat();
 }
 
-/** Cancels the running orders as the dashboard does. */
+/** Cancels the running orders as the dashboard of a replica that hosts them does. */
 async function cancelInBulk({ system }: Entities): Promise<void> {
   using page = observer(system, { history: false, control: true, token: TOKEN });
   const { post } = client(page, (promise) => promise);
