@@ -129,17 +129,18 @@ recipeTest("a hook repeats its idempotency key after a lost reply and a 404, and
   assertEquals(keys, [keys[0], keys[0], keys[0]]);
 });
 
-recipeTest("the tutorial's stuck.ts survives a cancel of its order", async ({ run, clock }) => {
+recipeTest("the tutorial's stuck.ts survives a cancel and a termination of its order", async ({ run, clock }) => {
   const files = await Promise.all(["stock", "orders", "stuck"].map((name) => blockOf("tutorial", `// ${name}.ts`)));
   const code = edited(files.join(""), {
     'const entities = await Entities.open("data/shop.db");': "",
     "await order.start(3);": `await ask(entities.at(Stocks, "tea")).add({ count: 10 }); $&
       await clock.advance(10_000);
-      await order.cancel();`,
+      await order.cancel();
+      await order.terminate();`,
   });
   const tea = await run(code, 'ask(entities.at(Stocks, "tea"))', { serveObserver() {}, console: { log() {} } });
   await clock.settle();
-  assertEquals(await tea.left(), 10);
+  assertEquals(await tea.left(), 7);
 });
 
 recipeTest("the remote calculator answers after a throw only if it has a strategy", async ({ run, clock }) => {

@@ -84,7 +84,8 @@ for (const place of ["outside map()", "inside map()"]) {
       const order = shop.entities.at(Orders, "17");
       shop.errors.set("charge", new Error("No such card"));
       await shop.settle(order.start());
-      await shop.settle(order.cancel());
+      await shop.sim.run(order.cancel());
+      await shop.sim.advance(1_000);
       assertEquals(shop.effects.includes("undo reserve"), place === "outside map()");
 
       if (repair === "a Rejection") {

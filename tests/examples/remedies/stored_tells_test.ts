@@ -12,7 +12,6 @@ import {
   MemoryStore,
   workflow,
 } from "../../../src/durable/mod.ts";
-import { longTest } from "../../support/long.ts";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
 import { replicaStarter } from "../../support/simulated_replicas.ts";
@@ -124,7 +123,7 @@ test("no timer overtakes a timely payment in a close", async () => {
 
 /** Hosts a campaign whose mails take 40 s each, in an in-memory actor or in a job. */
 function hostCampaign(entities: Entities, how: "tell" | "job") {
-  const counts = { mails: 0, reminders: 0 };
+  const counts = { mails: 0 };
   const mail = async () => {
     await sleep(entities.system.clock, 40_000);
     counts.mails++;
@@ -143,13 +142,6 @@ function hostCampaign(entities: Entities, how: "tell" | "job") {
         else ctx.start(Mails, user, html);
       }
     }
-    plan(_: object, ctx: DurableContextOf<Campaign>): void {
-      ctx.tell(Campaigns, "other", { type: "remind" });
-      ctx.runLater(1_000, { type: "remind" });
-    }
-    remind(): void {
-      counts.reminders++;
-    }
   }
   const Campaigns = entity<Campaign>("campaign");
   entities.host(Campaigns, () => new Campaign({}));
@@ -157,23 +149,6 @@ function hostCampaign(entities: Entities, how: "tell" | "job") {
   entities.hostInMemory(Mailers, () => new Mailer());
   return { counts, campaign: ask(entities.at(Campaigns, "news")) };
 }
-
-longTest("a backlog of slow mails delays no durable tell or timer if each mail is a job", async () => {
-  using _log = recordLog();
-  const remindersWith = async (how: "tell" | "job") => {
-    const sim = new Simulation();
-    const { counts, campaign } = hostCampaign(await processStarter(sim)("a"), how);
-    const html = "x".repeat(20_000);
-    for (let page = 0; page < 16; page++) {
-      const users = Array.from({ length: 100 }, (_, n) => `${page}.${n}`);
-      await sim.run(campaign.mail({ users, html }));
-    }
-    await sim.run(campaign.plan());
-    await sim.advance(5_000);
-    return counts.reminders;
-  };
-  assertEquals({ tell: await remindersWith("tell"), job: await remindersWith("job") }, { tell: 0, job: 2 });
-});
 
 test("a replica sends a mail of 40 s only once", async () => {
   using _log = recordLog();

@@ -1,6 +1,6 @@
 // Ordinary actors by key, in one process.
 
-import { assertEquals, assertInstanceOf, assertLess, assertRejects, assertThrows } from "@std/assert";
+import { assertEquals, assertInstanceOf, assertRejects, assertThrows } from "@std/assert";
 import {
   Actor,
   ActorFailedError,

@@ -199,7 +199,7 @@ const WRONG_CALLS: Record<string, [Code, string]> = {
   "no tries": [(_, { step }) => step("a", nothing, { tries: 0 }), "tries must be >= 1"],
   "an invalid date": [(_, { sleepUntil }) => sleepUntil(new Date("soon")), "must be a finite number"],
   "an empty race": [(_, { race }) => race([]), "Cannot race"],
-  "an invalid tag": [(_, { tag }) => tag({ count: 1 } as never), "tag"],
+  "an invalid tag": [(_, { tag }) => Promise.resolve(tag({ count: 1 } as never)), "tag"],
   "an input that cannot be stored": [(_, { start }) => start(Jobs, "b", nothing), "the input"],
   "early: true": [(_, { cancel }) => Reflect.apply(cancel, null, [Jobs, "b", "", { early: true }]), "in a step"],
 };

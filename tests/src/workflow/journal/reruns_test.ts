@@ -436,7 +436,7 @@ test("a workflow that starts its own key warns once if the start is skipped or c
 
 test("a workflow's cancellation of nothing does not undo a later start", async () => {
   for (const rerun of ["replace", undefined] as const) {
-    await live((_, { key, cancel }) => key === "a" ? cancel(Jobs, "b") : undefined, async (_, clock, entities) => {
+    await live(async (_, { key, cancel }) => key === "a" && await cancel(Jobs, "b"), async (_, clock, entities) => {
       for (const key of "ab") await at(entities, key).start(0).then(() => clock.advance(60_000));
       assertEquals((await at(entities, "b").status()).kind, "done");
     }, { options: { rerun } });

@@ -293,7 +293,7 @@ test("an irreversible call protects the parent's steps, and does not begin after
   await assertOutcome({ code, act: cancelAfter(500) }, { ...REFUNDED, answer: true });
 });
 
-// ------------------------------------------------------------------------------------- new rounds, forks and deployments
+// ---------------------------------------------------------------------------------- new rounds, forks and deployments
 
 test("again() keeps the mark of an irreversible step that has succeeded, and not of one that has failed", async () => {
   const code = (ships: boolean): Scene["code"] => async (shop, ctx, input) => {

@@ -4,7 +4,6 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { ask, MethodActor, Rejection, type UnobservedFailure } from "../../../../mod.ts";
 import { DurableMethodActor, entity, type StepContext, type StepOptions } from "../../../../src/durable/mod.ts";
 import { test } from "../../../support/pure.ts";
-import { recordLog } from "../../../support/recorded_log.ts";
 import { at, type Code, Counters, live, newWorld } from "../jobs.ts";
 
 const add = ({ at }: StepContext) => at(Counters, "a").send({ type: "add", n: 1 });
