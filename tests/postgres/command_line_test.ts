@@ -2,7 +2,7 @@
 
 import { assertEquals, assertMatch } from "@std/assert";
 import { Entities, PostgresStore, workflow } from "@cinema/cinema/durable";
-import { ActorSystem } from "@cinema/cinema";
+import { ActorSystem, Rejection } from "@cinema/cinema";
 import {
   Accounts,
   assertReads,
@@ -128,6 +128,30 @@ Deno.test("The command line restores from SQLite into PostgreSQL and back, all o
 });
 
 Deno.test("A kind is retired on PostgreSQL as the manual says", () => assertRetires(urlOf(newSchema())));
+
+Deno.test("a cancel through the inbox is refused after an irreversible transaction, which no failure undoes", async () => {
+  const schema = newSchema();
+  await using client = postgresJs(serverUrl());
+  await client.run(PostgresStore.script({ schema, shards: 2 }));
+  await using store = await PostgresStore.open(client.client, { schema });
+  const undone: string[] = [];
+  const Parcels = workflow<void, void, { type: "lost" }>("parcel");
+  await withWorker(store, async (entities) => {
+    entities.host(Parcels, async (_, { receive, step, transaction }) => {
+      await step("charge", () => {}, { undo: () => undone.push("charge") });
+      await transaction("ship", client.client, () => {}, { irreversible: true });
+      await receive("lost");
+      throw new Rejection("The parcel is lost");
+    });
+    const parcel = entities.at(Parcels, "1");
+    await parcel.start();
+    await until(async () => (await parcel.status()).waits === "receive lost");
+    await fails(cinema(`cancel parcel 1 --db ${urlOf(schema)}`), /its irreversible step "ship" has begun/);
+    await parcel.send({ type: "lost" });
+    await until(async () => (await parcel.status()).kind === "undone");
+  });
+  assertEquals(undone, []);
+});
 
 Deno.test("a cancel through the inbox warns if the workflow's history does not match its code", async () => {
   const schema = newSchema();

@@ -120,7 +120,7 @@ export interface QueueOptions<I> {
    * - `"skip"`: it ends as `"undone"` without running.
    * - `"replace"`: it cancels the oldest of its group, and waits until that is undone. The replaced workflow and its
    *   children finish their running attempts, and abandon failing steps. But a step with an `undo` is still retried,
-   *   up to ten attempts in all. To prevent that wait, give the step `abortOnCancel`.
+   *   for up to a minute. To prevent that wait, give the step `abortOnCancel`.
    *
    * @default {"wait"}
    */
