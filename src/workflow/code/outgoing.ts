@@ -28,8 +28,8 @@ export function call(
   if (undo !== undefined && typeof undo !== "function") {
     throw new TypeError(`Cannot call /${target}: its undo must be a function`);
   }
-  if (undo !== undefined && irreversible) {
-    throw new TypeError(`Cannot call /${target}: an irreversible call can have no undo`);
+  if (irreversible && (undo !== undefined || timeout !== Infinity)) {
+    throw new TypeError(`Cannot call /${target}: an irreversible call can have no undo and no timeout`);
   }
   refuseText("timeout", timeout);
   if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for /${target}: timeout must be > 0`);

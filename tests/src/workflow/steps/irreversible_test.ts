@@ -233,11 +233,12 @@ test("a held irreversible step keeps the earlier steps from being undone, until 
   await assertOutcome({ code, act }, { kind: "undone", effects: "charge", irreversibleStep: "ship", answer: true });
 });
 
-test("a step or a call is held if it is irreversible and has an undo or abortOnCancel", async () => {
+test("a step or a call is held if it is irreversible and has an undo, or a way to cut it short", async () => {
   const codes: Code[] = [
     (_, { step }) => step("a", () => {}, { ...IRREVERSIBLE, undo() {} }),
     (_, { step }) => step("a", () => {}, { ...IRREVERSIBLE, abortOnCancel: true }),
     (_, { call }) => call(Jobs, "b", 0, { ...IRREVERSIBLE, undo() {} }),
+    (_, { call }) => call(Jobs, "b", 0, { ...IRREVERSIBLE, timeout: HOUR }),
   ];
   for (const code of codes) assertStringIncludes(await endOf(code), "can have no undo");
 });
@@ -291,6 +292,32 @@ test("an irreversible call protects the parent's steps, and does not begin after
   const shipped = { kind: "undone", effects: "charge ship", irreversibleStep: "call job/child", answer: false };
   await assertOutcome({ code, act: cancelAfter(1_500) }, shipped);
   await assertOutcome({ code, act: cancelAfter(500) }, { ...REFUNDED, answer: true });
+});
+
+test("an irreversible call keeps the earlier steps if its child fails after shipping, and not if before", async () => {
+  for (const ships of [true, false]) {
+    const child = (shop: Shop, ctx: Context) => ships ? shop.ship(ctx).then(reject) : shop.failToShip(ctx);
+    const order = (shop: Shop, ctx: Context) => shop.charge(ctx).then(() => ctx.call(Jobs, "child", 0, IRREVERSIBLE));
+    const code: Scene["code"] = (shop, ctx) => ctx.key === "child" ? child(shop, ctx) : order(shop, ctx);
+    const shipped = { kind: "undone", effects: "charge ship", irreversibleStep: "call job/child" };
+    await assertOutcome({ code }, ships ? shipped : REFUNDED);
+    const losing: Scene["code"] = (shop, ctx) =>
+      ctx.key === "child" ? child(shop, ctx) : ctx.race([() => ctx.sleep(1_500), () => order(shop, ctx)]);
+    const lost = ships ? { ...shipped, irreversibleStep: "race.1/call job/child" } : REFUNDED;
+    await assertOutcome({ code: losing }, { ...lost, kind: "done" });
+  }
+});
+
+test("a failure beside an irreversible call cancels no child, but terminate() ends it", async () => {
+  const code: Scene["code"] = async (shop, ctx) => {
+    if (ctx.key === "child") return await ctx.sleep(HOUR).then(() => shop.ship(ctx, "", {}));
+    await shop.charge(ctx);
+    await Promise.all([ctx.call(Jobs, "child", 0, IRREVERSIBLE), ctx.sleep(SECOND).then(reject)]);
+  };
+  const expected = { kind: "undone", effects: "charge ship", irreversibleStep: "call job/child" };
+  await assertOutcome({ code }, expected);
+  const act: Scene["act"] = (job, clock) => clock.advance(5 * SECOND).then(() => job.terminate());
+  await assertOutcome({ code, act }, { ...expected, effects: "charge", answer: true });
 });
 
 // ---------------------------------------------------------------------------------- new rounds, forks and deployments
