@@ -24,10 +24,12 @@ export interface InboxRequest {
 export interface InboxRow extends InboxRequest {
   /** Identifies the row by its id and timestamp, because a sequence may reuse ids after a database restore. */
   readonly mark: string;
+  /** When the row was written, as Unix time in ms. */
+  readonly at: number;
 }
 
 /** The oldest inbox row of a kind, without its payload. */
-export type InboxHead = Omit<InboxRow, "text" | "idempotencyKey">;
+export type InboxHead = Omit<InboxRow, "text" | "idempotencyKey" | "at">;
 
 /** The oldest inbox rows of a kind that have not been forwarded yet. */
 export interface InboxPage {

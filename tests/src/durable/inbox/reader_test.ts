@@ -29,7 +29,8 @@ function newNode({ isFirst = true, isHostedElsewhere = false } = {}) {
     isFirst: () => isFirst,
     isHostedElsewhere: () => isHostedElsewhere,
   });
-  const add = (kind: string) => table.rows.push({ mark: "1", verb: "tell", kind, key: "a", text: '{"type":"add"}' });
+  const add = (kind: string) =>
+    table.rows.push({ mark: "1", at: 0, verb: "tell", kind, key: "a", text: '{"type":"add"}' });
   return { clock, table, events, reader, add };
 }
 
