@@ -43,6 +43,18 @@ Deno.test("other keys in a dictionary of the initial state or an initial row hol
   }
 });
 
+Deno.test("a rename to an identifier holds its actor, also beside names that look like keys", async () => {
+  const renames = [
+    [{ "2fa": false }, { "2fa": true }, { twoFactor: false }],
+    [{ of: { "a-b": 0, "c-d": 0 } }, { of: { "a-b": 0, "c-d": 1 } }, { of: { "a-b": 0, cD: 0 } }],
+  ] as const;
+  for (const [before, stored, after] of renames) {
+    const store = new AuditedStore();
+    await deploy(store, { state: before }, put(stored));
+    assertMatch(await deploy(store, { state: after }, read), /^ActorHeldError/);
+  }
+});
+
 Deno.test("an empty migration keeps a dropped field with its data, and excuses no later rename", async () => {
   for (const place of ["state", "row"]) {
     const store = new AuditedStore();
