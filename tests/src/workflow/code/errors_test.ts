@@ -239,3 +239,14 @@ test("a wrong argument within the stored history holds only if the history does 
     assertEquals({ kind, isNamed: error.includes('no option "label"') }, { kind: expected, isNamed: kind === "held" });
   }
 });
+
+test("a workflow can catch the TypeError of an iterator that it passes to map()", async () => {
+  const code: Code = async (_, { map }) => {
+    try {
+      return await map(["no URL"].values().map((text) => new URL(text)), nothing);
+    } catch (error) {
+      return (error as Error).name;
+    }
+  };
+  assertEquals(await outcomeOf(code), 'done: "TypeError"');
+});
