@@ -120,7 +120,7 @@ test("busy: replace ends the retries of a workflow and its child, but not of a s
           step("fail", () => Promise.reject(new Error("Down")), { backoff: () => 999 * HOUR }),
           key === "old" ? call(Jobs, "child", null) : step("book", ({ attempt }) => {
             return attempt === 1 ? Promise.reject(new Error("Down")) : "ticket";
-          }, { backoff: () => 2 * HOUR, undo: (ticket) => undone.add(ticket) }),
+          }, { backoff: () => 30_000, undo: (ticket) => undone.add(ticket) }),
         ]);
         return undefined;
       }, { queue: { groupLimit: 1, busy: "replace" } });

@@ -154,7 +154,7 @@ test("a job with a timeout never marks a mail as failed that is delivered, whene
         await delay(shop.clock, SECOND);
         if (attempt === 1) throw new Error("451");
         shop.effects.push("delivered");
-      }, { ...IRREVERSIBLE, tries: 5 });
+      }, IRREVERSIBLE);
     } catch (error) {
       await ctx.shield(() => ctx.step("mark as failed", () => void shop.effects.push("bounced")));
       throw error;
