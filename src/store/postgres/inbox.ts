@@ -57,7 +57,7 @@ export class PostgresInbox implements Inbox {
   async page(kind: string, limit: number): Promise<InboxPage> {
     const found = await this.#read(PAGE_SQL, kind, entityIdOf(INBOX_KIND, kind), limit, PAGE_LENGTH);
     const rows = found.map(([, mark, verb, key, text, idempotencyKey]) => {
-      const at = Number(mark!.split("@")[1]) / 1_000;
+      const at = Number(`${mark}`.split("@")[1]) / 1_000;
       return { kind, mark, at, verb, key, text: text ?? undefined, idempotencyKey: idempotencyKey ?? undefined };
     });
     return { round: Number(found[0]?.[0] ?? 0), rows: rows as InboxRow[] };
