@@ -8,10 +8,6 @@ import { irreversibleMarkOf, mayBeMarked } from "../history/lifecycle.ts";
 import { findOpen } from "../history/open.ts";
 import type { JournalTurn } from "./turn.ts";
 
-export function asksIrreversible(entry: Entry): boolean {
-  return "asked" in entry && entry.asked.isIrreversible === true;
-}
-
 /**
  * Ends the new irreversible steps of a workflow that was cancelled or has timed out, in the commit that stores them.
  * The earlier steps will be undone, so these steps must not begin even in a `shield`.

@@ -154,6 +154,17 @@ test("a step that waits for maxSteps does not begin after the timeout, even if t
   }, { clock, options: { timeout: MINUTE, maxSteps: 1 } });
 });
 
+test("an irreversible step does not begin after the timeout, even if the timer is late", async () => {
+  const clock = new LateClock();
+  const effects: string[] = [];
+  const code: Code = async (_, { step }) => {
+    await step("charge", () => void (clock.lagMs = 2 * MINUTE), { undo: () => effects.push("refund") });
+    await step("ship", () => void effects.push("ship"), { irreversible: true });
+  };
+  await live(code, (job) => job.start(1).then(() => clock.advance(200)), { clock, options: { timeout: MINUTE } });
+  assertEquals(effects, ["refund"]);
+});
+
 /** The minutes at which a step that works for 20 minutes is logged. It calls `beat` each minute. */
 async function loggedMinutes(beat: (step: StepContext) => unknown, timeout = HOUR): Promise<number[]> {
   const world = newWorld();

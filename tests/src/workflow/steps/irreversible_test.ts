@@ -397,13 +397,13 @@ test("a cancellation that was stored before the option was deployed is still car
 test("code that no longer reaches a stored irreversible step is held, and undoes nothing", async () => {
   const world = newWorld();
   const undone: string[] = [];
-  const codeOf = (isNew: boolean): Code => async (_, { step }) => {
+  const codeOf = (isNew: boolean): Code => async (_, { map, step }) => {
     await step("charge", () => {}, { undo: () => void undone.push("charge") });
-    await step(isNew ? "send" : "ship", () => {}, IRREVERSIBLE);
-    await step("bill", hang, { undo: hang, tries: 1, timeout: SECOND }).catch(String);
+    const reserve = () => step("reserve", () => {}, { undo: () => isNew ? undefined : hang() });
+    await map([reserve, () => step(isNew ? "send" : "ship", () => {}, IRREVERSIBLE)], (run) => run());
+    reject();
   };
-  const failing: Code = (input, ctx) => Promise.race([codeOf(false)(input, ctx), ctx.sleep(5 * SECOND).then(reject)]);
-  await liveAndDie(failing, (job, clock) => job.start(1).then(() => clock.advance(60_000)), world);
+  await liveAndDie(codeOf(false), (job, clock) => job.start(1).then(() => clock.advance(60_000)), world);
   const { kind } = await live(codeOf(true), (job, clock) => clock.advance(HOUR).then(() => job.status()), world);
   assertEquals({ kind, undone }, { kind: "held", undone: [] });
 });
