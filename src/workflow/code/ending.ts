@@ -18,7 +18,7 @@ import type { Branch } from "./branch.ts";
 import { Branches, type BranchesHost } from "./branches.ts";
 import { LateCalls } from "./late_calls.ts";
 import { LenientEnd } from "./lenient_end.ts";
-import { MissingAwaits } from "./missing_awaits.ts";
+import { MissingAwaits, type SparedSleeps } from "./missing_awaits.ts";
 import { RETURNED_MESSAGE, UnawaitedCommands, type UnawaitedHost } from "./unawaited_commands.ts";
 import type { PendingCommand } from "./pending.ts";
 import { UnhandledErrors, type UnhandledHost } from "./unhandled.ts";
@@ -34,10 +34,10 @@ export interface EndingHost
   readonly beganStrict: boolean;
   /** See `MissingAwaitsHost.possibleLosers`. */
   possibleLosers(): number;
-  /** In a copy, the names of the sleeps that the return ends instead of cancelling them. */
-  readonly skippedSleeps: readonly string[] | undefined;
+  /** Set only in a copy. */
+  readonly sparedSleeps: SparedSleeps | undefined;
   /** Replays the code up to the same point, in an execution that runs no step and stores nothing. */
-  copy(isLenientEnd: boolean, skippedSleeps?: readonly string[]): Promise<CodeEnding | undefined>;
+  copy(isLenientEnd: boolean, sparedSleeps?: SparedSleeps): Promise<CodeEnding | undefined>;
   /** Lets the code run until it waits again, and then calls {@linkcode CodeEnding.windDown}. */
   activate(act: () => void): Promise<void>;
 }
@@ -150,8 +150,6 @@ export class CodeEnding {
   #errorOfLateCall(call: LateCall | undefined): Error {
     const hasReturned = this.#verdict!.refusal === undefined && !this.isCancelled;
     if (!hasReturned || call === undefined || call.kind === "receive") return this.#useLateCallError();
-    // While `again()` unwinds the main function, the call may come from its `catch` or `finally`, which awaits it.
-    if (this.hasMainEnded && call.kind !== "sleep") this.#useMissingAwaits().noteDropped(call.name);
     return this.#useUnawaited().errorAtReturn(call.name);
   }
 
@@ -187,8 +185,8 @@ export class CodeEnding {
     }
     if (branch?.isInGroup) return this.rejectLateCall(branch);
     if (this.#isStrict && this.#verdict!.kind !== "again") {
-      if (this.hasMainEnded && !this.isCancelled) this.#useMissingAwaits().noteDropped("again()");
-      return this.rejectLateCall(branch);
+      if (this.isCancelled) return this.rejectLateCall(branch);
+      return this.#useLateCalls().reject(this.#useUnawaited().errorAtReturn("again()"), undefined);
     }
     this.decide({ kind: "again", value: input });
     if (!this.#isStrict) return undefined;
@@ -328,7 +326,8 @@ export class CodeEnding {
   }
 
   #handlePendingAtReturn(command: PendingCommand): void {
-    if (this.#host.skippedSleeps?.includes(command.name)) command.reject = () => command.resolve(undefined);
+    const spared = this.#host.sparedSleeps;
+    if (spared?.names.includes(command.name)) command.reject = spared.end ? () => command.resolve(undefined) : () => {};
     (this.lenientFor(command.branch) ?? this.#useUnawaited()).leave(command);
     if (this.#isStrict) this.#useMissingAwaits().notePending(command);
   }
@@ -368,8 +367,8 @@ export class CodeEnding {
       lateCommands: () => this.#lateCommands().filter(({ branch }) => !branch?.isCancelled),
       isCleaningUp: () => this.#branches?.isCleaningUp ?? false,
       lateGroups: () => this.#branches?.lateGroups ?? [],
-      copy: (skippedSleeps) =>
-        copy(!this.#isStrict, skippedSleeps).then((ending) => ending && ending.#useMissingAwaits()),
+      copy: (sparedSleeps) =>
+        copy(!this.#isStrict, sparedSleeps).then((ending) => ending && ending.#useMissingAwaits()),
     });
   }
 

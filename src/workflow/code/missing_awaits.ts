@@ -2,7 +2,7 @@
  * Finds the work that a return or `again()` loses, because the code has not awaited it. Such a loss holds the workflow.
  *
  * - The hold comes before the return's cancellations are stored, so that corrected code still fits the history.
- * - A cancelled sleep loses no work if a copy in which that sleep ends asks for none, and waits for no other work.
+ * - Work whose `CancelledError` is caught is not lost, and neither is a sleep that nothing follows.
  * - Callers get no result while a step that was left running may still cause a hold.
  *
  * Only the runtime knows whether a promise has a handler, and it says so only once the promise is rejected. Where that
@@ -16,6 +16,12 @@ import type { Activations } from "./activations.ts";
 import type { BranchGroup } from "./branch_group.ts";
 import type { PendingCommand, PendingCommands, Step } from "./pending.ts";
 import type { UnawaitedCommands } from "./unawaited_commands.ts";
+
+/** The sleeps that the return does not cancel in a copy. They either end at the return, or never. */
+export interface SparedSleeps {
+  readonly names: readonly string[];
+  readonly end: boolean;
+}
 
 /** What `MissingAwaits` needs from an execution whose code has returned. */
 export interface MissingAwaitsHost {
@@ -36,11 +42,8 @@ export interface MissingAwaitsHost {
   isCleaningUp(): boolean;
   /** Lets the code run until it waits again. */
   activate(act: () => void): Promise<void>;
-  /**
-   * Replays the code up to the same point, but ends the `skippedSleeps` instead of cancelling them. Returns nothing if
-   * the code does not repeat itself.
-   */
-  copy(skippedSleeps?: readonly string[]): Promise<MissingAwaits | undefined>;
+  /** Replays the code up to the same point. Returns nothing if the code does not repeat itself. */
+  copy(sparedSleeps?: SparedSleeps): Promise<MissingAwaits | undefined>;
 }
 
 /** Decides whether one execution of a workflow's code has lost work by returning, or still may. Created lazily. */
@@ -52,8 +55,8 @@ export class MissingAwaits {
   readonly #sleepByError: Map<unknown, string> = new Map();
   /** The cancelled sleeps that no work would have followed, such as a timeout that only sets a flag. */
   readonly #idleSleeps: Set<string> = new Set();
-  #droppedStep: string | undefined;
-  #droppedCount = 0;
+  /** The `#workCount` at which they were found. */
+  #idleSince = 0;
   #hasRehearsedInterruptions = false;
   /** Whether interrupted work will clean up before it throws, so that the rehearsal could not see its error. */
   #willCleanUp = false;
@@ -69,17 +72,15 @@ export class MissingAwaits {
     else if (command.kind === "sleep") this.#sleepByError.set(command.error, command.name);
   }
 
-  /** Records a step that was asked for after the workflow function had ended, and does not run. */
-  noteDropped(name: string): void {
-    this.#droppedStep ??= name;
-    this.#droppedCount++;
-  }
-
   /** Returns the reason to hold the workflow, if its return has dropped work or is cancelling some. */
   async findLoss(): Promise<string | undefined> {
+    // What follows a sleep may also wait for other work. So look again at the end, and whenever that work has doubled.
+    if (this.#host.pending.size === 0 || this.#workCount > 2 * this.#idleSince) this.#idleSleeps.clear();
     if (this.#sleepByError.size > 0) await this.#findIdleSleeps();
     const reason = await this.#findLossSoFar(this.#idleSleeps);
-    if (reason !== undefined || this.#hasRehearsedInterruptions || !this.#host.unawaited.hasInterrupted) return reason;
+    if (reason !== undefined || this.#hasRehearsedInterruptions || this.#host.unawaited.interruptedCount === 0) {
+      return reason;
+    }
     this.#hasRehearsedInterruptions = true;
     // A child, a `race` or a `map` throws only once it is undone, which no correction could take back.
     const copy = this.#hasInterruptedWork ? await this.#host.copy() : undefined;
@@ -92,11 +93,12 @@ export class MissingAwaits {
   /** Whether work that the return has left or interrupted may yet fail unhandled, or lead to a dropped step. */
   async mayLoseMore(): Promise<boolean> {
     const { pending, steps } = this.#host;
-    if (this.#host.isCleaningUp() && this.#host.unawaited.hasInterrupted) return true;
+    if (this.#host.isCleaningUp() && this.#host.unawaited.interruptedCount > 0) return true;
     if (this.#willCleanUp && this.#hasInterruptedWork) return true;
     const left = this.#leftRunning;
     while (left.length > 0 && pending.get(left.at(-1)!.name) === undefined) left.pop();
     if (left.length === 0) return false;
+    if (this.#idleSleeps.size > 0) return true;
     return steps.get(left.at(-1)!.name)!.order >= this.#host.possibleLosers() || await this.hasUnawaitedStep();
   }
 
@@ -120,39 +122,29 @@ export class MissingAwaits {
     return (await activations.unhandled()).length > 0 ? name : undefined;
   }
 
-  /** Rehearses the end of the cancelled sleeps whose errors nothing has caught. */
+  /** Rehearses what would have followed the cancelled sleeps whose errors nothing has caught. */
   async #findIdleSleeps(): Promise<void> {
     const sleeps = (await this.#host.activations.unhandled())
       .flatMap((error) => this.#sleepByError.get(error) ?? [])
       .filter((name) => !this.#idleSleeps.has(name));
-    const copy = sleeps.length > 0 ? await this.#host.copy(sleeps) : undefined;
-    if (copy === undefined || copy.#workCount > this.#workCount || copy.#awaitsWork) return;
-    if (await copy.#findLossSoFar(this.#idleSleeps) !== undefined) return;
+    if (sleeps.length === 0) return;
+    const ended = await this.#host.copy({ names: sleeps, end: true });
+    // Work may also follow only if the sleep loses a race.
+    const endless = await this.#host.copy({ names: sleeps, end: false }) ?? this;
+    if (ended === undefined || Math.max(ended.#workCount, endless.#workCount) > this.#workCount) return;
+    this.#idleSince = this.#workCount;
     for (const name of sleeps) this.#idleSleeps.add(name);
   }
 
-  /**
-   * Whether any code of a copy still waits for work. The copy runs none, so it cannot show what that code does next,
-   * which may depend on the sleep through a mere variable: a shield may poll until the sleep has set a flag.
-   */
-  get #awaitsWork(): boolean {
-    const { pending } = this.#host;
-    const isAwaited = ({ promise }: PendingCommand) => promise?.isUsed ?? true;
-    return this.#host.lateGroups().length > 0 || [...pending.steps(), ...pending.waits.values()].some(isAwaited);
-  }
-
-  /** How many steps the code has asked for. */
+  /** How much work the code has asked for, including what the return has interrupted or refused. */
   get #workCount(): number {
-    return this.#host.steps.size + this.#droppedCount;
+    const { steps, pending, unawaited } = this.#host;
+    return steps.size + pending.waits.size + unawaited.interruptedCount;
   }
 
   async #findLossSoFar(idleSleeps: ReadonlySet<unknown>): Promise<string | undefined> {
     const { activations, unawaited } = this.#host;
-    if (this.#droppedStep !== undefined && this.#host.possibleLosers() !== Infinity) {
-      return `its code has ended without awaiting the part that asks for "${this.#droppedStep}": ` +
-        "await that part, or put it into shield()";
-    }
-    if (!unawaited.hasInterrupted) return undefined;
+    if (unawaited.interruptedCount === 0) return undefined;
     for (const error of await activations.unhandled()) {
       const work = unawaited.workCutShortBy(error);
       if (work === undefined || idleSleeps.has(this.#sleepByError.get(error))) continue;
