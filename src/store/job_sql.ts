@@ -47,7 +47,7 @@ export function jobFrom(row: readonly unknown[]): StoredJob {
     state: state as JobState,
     group: JSON.parse(group as string),
     priority: Number(priority),
-    place: isReady || Number(place) < 0 ? Number(place) : undefined,
+    place: isReady || Number(place) !== 0 ? Number(place) : undefined,
     run: Number(run),
     version: Number(version),
     since: isReady ? Number(since) : undefined,

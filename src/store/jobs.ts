@@ -38,8 +38,8 @@ export interface JobRow extends JobVersion {
   readonly group: string;
   readonly priority: number;
   /**
-   * If `ready`, the job is ordered as if it had started at this time. Otherwise only a job from an earlier format has a
-   * place, which is negative, and keeps its order.
+   * If `ready`, the job is ordered as if it had started at this time. Before its first slot, it is the order of its
+   * start, which is negative for a job from an earlier format.
    */
   readonly place?: number | undefined;
   /** Only if `ready`: since when, as Unix time in milliseconds. */
@@ -48,7 +48,7 @@ export interface JobRow extends JobVersion {
   readonly lender?: string | undefined;
   /** The id of the nearest caller in the same group, whose slot of `groupLimit` the job may share. */
   readonly groupLender?: string | undefined;
-  /** Whether the job is `ready` for a retry that will count toward the rate. */
+  /** Whether the next grant counts toward the rates. A `working` job with this flag asks for such a grant. */
   readonly isRated?: true | undefined;
   /** Whether the `busy` policy has told the job to end. */
   readonly isDismissed?: true | undefined;
@@ -131,6 +131,8 @@ export interface JobStore {
   borrowers(kind: string, field: LenderField, ids: readonly string[]): JobRead;
   /** The next `limit` distinct pairs of priority and group that have a job in `state`. */
   jobHeads(kind: string, state: JobState, after: JobHead, limit: number): Promise<readonly JobHead[]>;
+  /** Those of the kinds that have a job in any of the states. */
+  kindsWithJobs(kinds: readonly string[], states: readonly JobState[]): Promise<readonly string[]>;
   /** The first job after a position that is the `count`th of its state, if there is one. */
   jobAt(kind: string, after: JobPosition | undefined, count: number): JobRead;
   countJobs(kind: string, range: JobRange, request: CensusRequest): Promise<JobCensus>;

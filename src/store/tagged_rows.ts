@@ -93,6 +93,7 @@ export function withTagsRestored(store: ShardStore): ShardStore {
     jobsInStates: (...args) => store.jobsInStates(...args),
     borrowers: (...args) => store.borrowers(...args),
     jobHeads: (...args) => store.jobHeads(...args),
+    kindsWithJobs: (...args) => store.kindsWithJobs(...args),
     jobAt: (...args) => store.jobAt(...args),
     countJobs: (...args) => store.countJobs(...args),
     tidy: (...args) => store.tidy(...args),

@@ -164,12 +164,6 @@ export const COUNTED_RUNS_PER_PAGE = 10_000;
 export const QUEUE_JOIN_MS = 15_000;
 
 /**
- * When a process starts to host a kind, it may find rate-limited admissions whose reserved time has passed. If that
- * time is more than this long ago, the job asks the queue for a new one.
- */
-export const ADMISSION_SLACK_MS = 1_000;
-
-/**
  * For how long the starts of a kind in a shard read their keys first, after one has assumed wrongly that its key is
  * unused. That mistake costs the shard a commit, and a program that repeats one start tends to repeat many.
  */
@@ -190,10 +184,10 @@ export const FAILED_RUN_LIMITS = { most: 10, length: 1_048_576 } as const;
 /** How many times a job may regain its original queue position. A polling job would otherwise starve later ones. */
 export const QUEUE_POSITION_REUSES_MAX = 10;
 
-/** How long after its rate-limited start time a retry may still begin. This allows for loading its workflow. */
-export const RETRY_SLACK_MS = 2_000;
-
-/** The default `maxSteps`, which keeps thousands of workflows that wake together from overloading a service. */
+/**
+ * The default `maxSteps`, which keeps thousands of workflows that wake together from overloading a service. With a
+ * queue, it bounds only the fan-out of each workflow.
+ */
 export const STEPS_MAX = 100;
 
 /**
@@ -274,8 +268,8 @@ export const LOAN_RESEND = { minMs: 50, maxMs: 1_000 } as const;
 /** The most characters that a borrower appends to a history at once. At three bytes each, they fit into a frame. */
 export const LOAN_ENTRIES_LENGTH_MAX = 4_194_304;
 
-/** How many of its unused invitations a process remembers for each kind. */
-export const LOAN_INVITATIONS_MAX = 64;
+/** How many of its unused invitations a process remembers for each kind, and the most that it issues at a time. */
+export const LOAN_INVITATIONS_MAX = 1_000;
 
 /** The longest `delay`: ten years. A larger value is probably a Unix timestamp, and the workflow would never run. */
 export const DELAY_MAX_MS: number = 3_653 * 86_400_000;

@@ -77,6 +77,12 @@ export const LOAN_POLL_MS = 50;
  */
 export const LOAN_WAIT = { minMs: 200, perWorkflowMs: 5, commits: 40 } as const;
 
+/**
+ * A job of a queue waits `waitMs` for a permit before other workers are asked to take it, each for at most `timeoutMs`.
+ * If none does, they are asked again after the backoff `retry`. A worker keeps an invited job's permit for `arrivalMs`.
+ */
+export const JOB_LOANS = { waitMs: 5, timeoutMs: 1_000, arrivalMs: 50, retry: { minMs: 10, maxMs: 500 } } as const;
+
 /** How many nodes are offered waiting work per poll. One borrower is often enough, however large the cluster is. */
 export const LOAN_OFFERS_MAX = 4;
 

@@ -215,6 +215,11 @@ export class Claims {
         owns,
         routes,
         isHosted: this.#options.isHosted,
+        nodes: {
+          self: this.#options.peers.self,
+          hostsOf: (name) => this.#options.balancer.hostsOf(name).keys(),
+          isLive: (node) => heartbeat.liveNodes.has(node),
+        },
         isNodeLeaving: this.#options.isLeaving,
         dueTimers,
         earlierTells: this.earlierTells,

@@ -5,6 +5,7 @@
 
 import type { HostedWorkflow, JobLoan, ShardLoad } from "../shard/features.ts";
 import { shardOf } from "../../keyed/shard_of.ts";
+import { JobLoans, type LendJob } from "../work_stealing/job_loans.ts";
 import { ShardLoans } from "../work_stealing/shard_loans.ts";
 import type { LeasedSharding } from "../leases/leased_sharding.ts";
 import { claimHolder, workflowsOf } from "./local_shards.ts";
@@ -12,11 +13,12 @@ import type { PostponedMoves } from "./postponed_moves.ts";
 
 /** Creates the {@linkcode ShardLoans} that lends and borrows the shards of a workflow kind. */
 export function createShardLoans(
-  { name, permits, invitations }: HostedWorkflow,
+  hosted: HostedWorkflow,
   options: LeasedSharding,
   postponed: PostponedMoves,
 ): ShardLoans {
   const { context: { clock, counts }, peers, store, heartbeat, kinds, balancer } = options;
+  const { name, permits, invitations, versionRank } = hosted;
 
   /** The other hosts with the same code version; empty if this node is closing or cannot reach the store. */
   function partners(): readonly string[] {
@@ -43,21 +45,38 @@ export function createShardLoans(
     return true;
   }
 
-  /** Invites a job to a shard of this node. One that is assigned here is the least likely to move. */
-  async function invite(): Promise<JobLoan | undefined> {
-    if (invitations === undefined) return undefined;
+  /** A closing node lends its jobs to those that will get its shards, which may have newer code. */
+  function borrowers(): readonly string[] {
+    if (!hosted.process.isDraining) return partners();
+    if (heartbeat.isFailing || options.isLeaving()) return [];
+    const hosts = [...balancer.hostsOf(name)];
+    return hosts.filter(([node, version]) => node !== peers.self && version >= versionRank).map(([node]) => node);
+  }
+
+  function lendable(): LendJob[] {
+    const { own } = kinds.get(name)!;
+    const all = own.open.flatMap((index) => workflowsOf(own.get(index), name) ?? []);
+    return all.flatMap((workflows) => workflows.lendableJobs.map((key): LendJob => (to) => workflows.lendJob(key, to)));
+  }
+
+  /** Invites jobs to a shard of this node. One that is assigned here is the least likely to move. */
+  async function invite(count: number): Promise<JobLoan[]> {
+    // A node that is cut off from the store looks idle, and heartbeats take seconds to show that.
+    await store.owned([]);
     const { own, assignedNodes } = kinds.get(name)!;
     // Shards are claimed on their first use, so an idle node may have none.
     for (const [index, node] of assignedNodes.entries()) {
       if (own.open.length === 0 && node === peers.self) await own.take(index);
     }
     const index = own.open.find((index) => assignedNodes[index] === peers.self) ?? own.open[0];
-    if (index === undefined) return undefined;
+    if (index === undefined) return [];
     let key = 0;
     while (shardOf(`${key}`, options.shards) !== index) key++;
-    return invitations.issue(`${key}`, claimHolder(own.get(index))!.claim.id);
+    return invitations!.issue(`${key}`, claimHolder(own.get(index))!.claim.id, count);
   }
 
+  const jobs = invitations && new JobLoans({ kind: name, clock, peers, permits, borrowers, lendable, invite });
+  hosted.onPostponed = jobs && (() => jobs.expectJob());
   return new ShardLoans({
     kind: name,
     shards: options.shards,
@@ -67,8 +86,7 @@ export function createShardLoans(
     partners,
     loads,
     lend,
-    invite,
-    lendJob: (index, invitation) => workflowsOf(kinds.get(name)!.own.get(index), name)!.lendJob(invitation),
+    jobs,
     probeStore: () => store.owned([]),
   });
 }

@@ -26,12 +26,6 @@ export function shardsToLend(loads: ReadonlyMap<number, ShardLoad>, capacity: nu
   return lent;
 }
 
-/** Selects a shard that can lend one of its jobs, for when no whole shard can be lent. The longest wait goes first. */
-export function shardToLendJobFrom(loads: ReadonlyMap<number, ShardLoad>): number | undefined {
-  const overdue = [...loads].filter(([, load]) => isOverdue(load)).sort(([, a], [, b]) => b.waitedMs - a.waitedMs);
-  return overdue.find(([, load]) => load.hasLendableJob())?.[0];
-}
-
 /**
  * Whether a job of the shard has started on this node. Such a shard may move only to a node that has joined since this
  * node claimed it, because an earlier host may run older code.

@@ -10,7 +10,7 @@
  *
  * Loans of shards are not stored. If a message is lost or a node dies, the shard's assigned node claims it.
  *
- * If no shard can move in step 4, the lender lends a single job of a queue; see `workflow/lending/protocol.ts`.
+ * The jobs of a queue are also lent singly, and sooner; see `job_loans.ts`.
  * @module
  */
 
@@ -18,9 +18,10 @@ import type { Clock, ClockTimer } from "../../base/clock.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { warnOnce } from "../../base/log.ts";
 import { LEASE_MS } from "../../keyed/limits.ts";
-import type { JobLoan, PermitUse, ShardLoad } from "../shard/features.ts";
+import type { PermitUse, ShardLoad } from "../shard/features.ts";
 import { LOAN_ARRIVAL_MS, LOAN_OFFER_RESEND_MS, LOAN_OFFERS_MAX, LOAN_POLL_MS } from "../leases/limits.ts";
-import { shardsToLend, shardToLendJobFrom } from "./loan_rule.ts";
+import type { JobLoans } from "./job_loans.ts";
+import { shardsToLend } from "./loan_rule.ts";
 import type { LoanMessage, Peers } from "../../sharding/protocol/peers.ts";
 
 /**
@@ -45,10 +46,8 @@ export interface ShardLoansOptions {
   readonly loads: () => ReadonlyMap<number, ShardLoad>;
   /** Moves a shard to `borrower`, and resolves to whether the move took place. */
   readonly lend: (index: number, borrower: string) => Promise<boolean>;
-  /** Invites a single job to one of this node's shards. Resolves to undefined if it can take none. */
-  readonly invite: () => Promise<JobLoan | undefined>;
-  /** Lends one job of a shard, and resolves to whether it did. */
-  readonly lendJob: (index: number, invitation: JobLoan) => Promise<boolean>;
+  /** Undefined if the kind has no queue. */
+  readonly jobs?: JobLoans | undefined;
 }
 
 /** Lends and borrows the shards of one kind of workflow. It has a timer only while steps wait here or elsewhere. */
@@ -74,19 +73,21 @@ export class ShardLoans {
 
   /** Expires old offers, and starts or stops polling. Call it periodically, and when the hosts may have changed. */
   refresh(): void {
-    const { clock, permits, partners } = this.#options;
+    const { clock, permits, partners, jobs } = this.#options;
     const nodes = new Set(partners());
     for (const [node, at] of this.#offeredAt) {
       if (!nodes.has(node) || clock.now() - at >= LOAN_OFFER_RESEND_MS) this.#offeredAt.delete(node);
     }
-    permits.shareWith(nodes.size === 0 ? undefined : () => this.#pollForNewWork());
+    permits.shareWith(nodes.size === 0 ? undefined : () => this.#stepWaits());
+    if (permits.waiting > 0 || nodes.size === 0) jobs?.expectJob();
     if (nodes.size === 0) this.#timer = void this.#timer?.cancel();
     else if (permits.waiting > 0 || this.#lenders.size > 0) this.#schedulePoll();
   }
 
-  /** Handles another node's offer of work or request for it. Resolves to the number of waiting steps lent. */
-  async receive({ from, room: capacity, invitation }: LoanMessage): Promise<number> {
-    const { permits, partners, loads, lend, lendJob } = this.#options;
+  /** Handles another node's message. After a request for work, resolves to the number of waiting steps lent. */
+  async receive({ from, room: capacity, jobs: wanted }: LoanMessage): Promise<unknown> {
+    const { permits, partners, loads, lend, jobs } = this.#options;
+    if (wanted !== undefined) return await jobs?.receive(wanted);
     if (capacity === undefined) this.#lenders.add(from);
     else this.#offeredAt.delete(from);
     if (!partners().includes(from)) return 0;
@@ -97,11 +98,12 @@ export class ShardLoans {
     const moves = shardsToLend(all, capacity).map(async (index) =>
       await lend(index, from) ? all.get(index)!.waitingSteps : 0
     );
-    if (moves.length === 0 && invitation !== undefined) {
-      const index = shardToLendJobFrom(all);
-      return Number(index !== undefined && await lendJob(index, invitation));
-    }
     return (await Promise.all(moves)).reduce((sum, steps) => sum + steps, 0);
+  }
+
+  #stepWaits(): void {
+    this.#options.jobs?.expectJob();
+    this.#pollForNewWork();
   }
 
   /**
@@ -132,8 +134,7 @@ export class ShardLoans {
 
   #offerWork(nodes: readonly string[]): void {
     const { kind, clock, peers, loads } = this.#options;
-    const all = loads();
-    if (shardsToLend(all, 1).length === 0 && shardToLendJobFrom(all) === undefined) return this.#warnOfFewShards();
+    if (shardsToLend(loads(), 1).length === 0) return this.#warnOfFewShards();
     const offer = { type: "loan", kind, from: peers.self } as const;
     for (const node of nodes) {
       if (peers.trySend(node, offer) === "sent") this.#offeredAt.set(node, clock.now());
@@ -145,7 +146,8 @@ export class ShardLoans {
    * many workers per shard that this is common.
    */
   #warnOfFewShards(): void {
-    const { kind, shards, clock, permits, partners, loads } = this.#options;
+    const { kind, shards, clock, permits, partners, loads, jobs } = this.#options;
+    if (jobs !== undefined) return;
     const workers = partners().length + 1;
     if (
       workers * FEW_SHARDS_WARNING.perWorker <= shards || clock.now() - permits.changedAt < FEW_SHARDS_WARNING.waitMs
@@ -168,19 +170,19 @@ export class ShardLoans {
 
   /** Asks each lender in turn until one lends work. If one does not respond, a later poll tries the next. */
   async #borrow(capacity: number): Promise<void> {
-    const { kind, clock, peers, permits, partners, probeStore, invite } = this.#options;
+    const { kind, clock, peers, permits, partners, probeStore } = this.#options;
     const mayBorrow = () => Math.min(capacity, this.#capacity) > 0 && partners().length > 0;
     if (this.#lenders.size === 0 || this.#isProbingStore || !mayBorrow()) return;
     // Probe the store first: a node that is cut off from it looks idle, and heartbeats take seconds to show that.
     this.#isProbingStore = true;
-    const [invitation] = await Promise.all([invite(), probeStore()]).finally(() => this.#isProbingStore = false);
+    await probeStore().finally(() => this.#isProbingStore = false);
     for (const node of this.#lenders) {
       if (!mayBorrow()) return;
       this.#lenders.delete(node);
       const { requests } = permits;
       const expectedWork = this.#expectedWork = { until: clock.now() + LOAN_ARRIVAL_MS, requests: Infinity };
       const options = { timeout: LEASE_MS, about: { target: node, messageType: "loan" } };
-      const request = { type: "loan", kind, from: peers.self, room: capacity, invitation } as const;
+      const request = { type: "loan", kind, from: peers.self, room: capacity } as const;
       const response = await peers.ask(node, request, options);
       const steps = response.kind === "reply" ? response.value as number : 0;
       expectedWork.until = clock.now() + LOAN_ARRIVAL_MS;

@@ -290,6 +290,10 @@ export class MemoryShard implements ExclusiveStore {
     return Promise.resolve(this.#jobs.heads(kind, state, after, limit));
   }
 
+  kindsWithJobs(kinds: readonly string[], states: readonly JobState[]): Promise<readonly string[]> {
+    return Promise.resolve(kinds.filter((kind) => this.#jobs.inStates(kind, states, 1).length > 0));
+  }
+
   jobAt(kind: string, after: JobPosition | undefined, count: number): JobRead {
     return Promise.resolve(this.#jobs.at(kind, after, count));
   }

@@ -50,6 +50,9 @@ const COUNT_JOBS = censusSql({
   distinct: (column) => `string_agg(distinct ${column}, ',')`,
 });
 
+const KINDS_WITH_JOBS = `select wanted from unnest($1::text::text[]) as k(wanted)
+  where exists (select from cinema.read_jobs('states', wanted, $2::text::text[], null, 0, 1))`;
+
 const bits: DataView = new DataView(new ArrayBuffer(8));
 
 export async function readJobs(engine: PostgresEngine, request: JobQuery): Promise<StoredJob[]> {
@@ -63,6 +66,15 @@ export async function readJobs(engine: PostgresEngine, request: JobQuery): Promi
 export function sentJobFrom([state, group, priority, ...rest]: readonly unknown[]): StoredJob {
   bits.setBigUint64(0, BigInt(`0x${priority}`));
   return jobFrom([state, group, bits.getFloat64(0), ...rest]);
+}
+
+export async function findKindsWithJobs(
+  engine: PostgresEngine,
+  kinds: readonly string[],
+  states: readonly JobState[],
+): Promise<string[]> {
+  const rows = await engine.askInCategory("reads", "read a queue", KINDS_WITH_JOBS, arrayOf(kinds), arrayOf(states));
+  return rows.map(([kind]) => `${kind}`);
 }
 
 export async function findJobAt(

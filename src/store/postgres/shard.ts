@@ -26,7 +26,7 @@ import { keyOf, kindOf } from "../../keyed/entity_id.ts";
 import type { TellId } from "../../keyed/tell_id.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { PostgresCommitRecords } from "./commit_records.ts";
-import { countJobs, findJobAt, readJobs } from "./jobs.ts";
+import { countJobs, findJobAt, findKindsWithJobs, readJobs } from "./jobs.ts";
 import type { EventFields, ItemFields, ReadFields, ReadName, ReadRequests, TimerFields } from "./schema/reads.ts";
 import type { ResultRow } from "./requests.ts";
 import { IN_MEMORY_PREFIX } from "./schema/sql.ts";
@@ -226,6 +226,10 @@ export class PostgresShard implements SharedShard {
     const from = { names: [after.group], afterPriority: after.priority };
     const jobs = await readJobs(this.#engine, { query: "heads", kind, states: [state], ...from, limit });
     return jobs.map(({ priority, group }) => ({ priority, group }));
+  }
+
+  kindsWithJobs(kinds: readonly string[], states: readonly JobState[]): Promise<readonly string[]> {
+    return findKindsWithJobs(this.#engine, kinds, states);
   }
 
   jobAt(kind: string, after: JobPosition | undefined, count: number): JobRead {

@@ -311,6 +311,11 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
     return rows.map(([priority, group]) => ({ priority: Number(priority), group: JSON.parse(group!) }));
   }
 
+  async kindsWithJobs(kinds: readonly string[], states: readonly JobState[]): Promise<readonly string[]> {
+    const jobs = await Promise.all(kinds.map((kind) => this.jobsInStates(kind, states, 1)));
+    return kinds.filter((_, at) => jobs[at]!.length > 0);
+  }
+
   jobAt(kind: string, after: JobPosition | undefined, count: number): JobRead {
     return this.#readJobs(["jobAt", 0, kind, ...positionValuesOf(after, "first"), count]);
   }

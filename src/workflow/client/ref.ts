@@ -10,6 +10,8 @@ import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { refuseMisplaced, refuseUnknown } from "../../base/options/check_options.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import { checkKey, typeIn } from "../../keyed/kind.ts";
+import { textHash } from "../../keyed/text_hash.ts";
+import { uncheckedText } from "../../keyed/value/storable.ts";
 import { KNOWN_OPTIONS } from "../known_options.ts";
 import { optional } from "../../keyed/optional.ts";
 import { throwCallError } from "../../keyed/attempt_scope.ts";
@@ -81,8 +83,11 @@ export function workflowRef(
         ? { checksInput: true } as const
         : undefined;
       const message = { type: "start", input: encodeValue(input, "the input"), ...checks } as const;
-      const metadata = { idempotencyKey, content, length: message.input?.length };
-      return await client.send<StartReply>(entityId, message, options, metadata) !== false;
+      // A repeated start has another place, which must not make it a different request.
+      const hash = idempotencyKey === undefined ? undefined : content ?? textHash(uncheckedText(message)!);
+      const metadata = { idempotencyKey, content: hash, length: message.input?.length };
+      return await client.send<StartReply>(entityId, { ...message, place: client.nextPlace() }, options, metadata) !==
+        false;
     }),
     send: withCallErrors(async (msg, options) => void await deliver("deliver", msg, options)),
     ask: withCallErrors((msg, options) => {

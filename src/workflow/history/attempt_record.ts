@@ -44,8 +44,6 @@ export interface AttemptRecord {
   readonly hasOutput?: boolean | undefined;
   /** When a long backoff ends. No attempt is running while this is set. */
   readonly retryAt?: number | undefined;
-  /** The start time that the queue's rate limiter has reserved for the next attempt, if it is far ahead. */
-  readonly bookedAt?: number | undefined;
 }
 
 /** The latest failure of a step or an undo that is being retried. */

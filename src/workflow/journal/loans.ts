@@ -3,7 +3,7 @@
  * @module
  */
 
-import { hasResult } from "../history/lifecycle.ts";
+import { hasResult, workStateOf } from "../history/lifecycle.ts";
 import { changeJob } from "./jobs.ts";
 import { tryDeliverMessage } from "./messages.ts";
 import type { ChangeLoan } from "./requests.ts";
@@ -15,6 +15,9 @@ export function changeLoan(turn: JournalTurn, { from, to }: Omit<ChangeLoan, "ty
   if (job === undefined || job.loan?.id !== from) return;
   const loan = to === undefined || turn.host.owns(to.via) ? undefined : to;
   if (loan?.id !== from) changeJob(turn, { loan });
+  // A postponed job that still has its slots can use them on the borrower.
+  const isPostponed = job.state === "working" && workStateOf(turn.history) === undefined;
+  if (loan !== undefined && isPostponed) turn.change(() => turn.host.admission.admit(turn));
   // A message may have waited for a reaction of the previous run.
   tryDeliverMessage(turn);
 }

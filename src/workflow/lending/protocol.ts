@@ -1,11 +1,11 @@
 /**
- * Lends one job of a queue to an idle worker, if the job's shard cannot move because another of its jobs is running.
+ * Lends one job of a queue to a worker with room, if the job's own worker is full or is closing.
  *
  * Only the job's `Run` moves. Its journal stays in its own shard, the _home_, which goes on taking the job's messages,
  * timers and cancellations. The run lives in a shard of the idle worker, the _borrower_, like one of that shard's own.
  * So that shard's claim, lease and drain apply to it, and the home is free to move or to fail.
  *
- * 1. The idle worker sends an _invitation_ with its request for work. Only one claim of one shard can use it, once.
+ * 1. The home asks the idle worker for an _invitation_. Only one claim of one shard can use it, once.
  * 2. The home stops the job's run, in which no work has begun, and stores the invitation as the job's `loan`. From now
  *    on, each run of the home stops at its first read.
  * 3. The home _visits_ the borrower's shard: when the history changes, and once a second. The first visit starts the
@@ -42,12 +42,12 @@ export class Invitations {
   /** The id of the claim that may use each, oldest first. */
   readonly #claims: Map<string, string> = new Map();
 
-  /** Invites a job to the shard of the key `via`, for as long as this process has that shard under `claimId`. */
-  issue(via: string, claimId: string): JobLoan {
-    const id = newClaimId();
-    this.#claims.set(id, claimId);
-    if (this.#claims.size > LOAN_INVITATIONS_MAX) this.#claims.delete(this.#claims.keys().next().value!);
-    return { id, via };
+  /** Invites jobs to the shard of the key `via`, for as long as this process has that shard under `claimId`. */
+  issue(via: string, claimId: string, count: number): JobLoan[] {
+    const ids = Array.from({ length: Math.min(count, LOAN_INVITATIONS_MAX) }, () => newClaimId());
+    for (const id of ids) this.#claims.set(id, claimId);
+    for (const id of this.#claims.keys()) if (this.#claims.size > LOAN_INVITATIONS_MAX) this.#claims.delete(id);
+    return ids.map((id) => ({ id, via }));
   }
 
   /** Uses up an invitation. Returns whether it was valid. */

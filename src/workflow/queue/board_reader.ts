@@ -3,10 +3,10 @@
  * @module
  */
 
-import { ADMITTED_STATES, ALL_JOBS, type JobHead, type JobStore, LENDERS } from "../../store/jobs.ts";
+import { ADMITTED_STATES, ALL_JOBS, type JobStore, LENDERS } from "../../store/jobs.ts";
 import type { JobBoard } from "./job_board.ts";
-import { type Lane, UNKNOWN } from "./lane.ts";
-import { QUEUE_GROUPS_KEPT, QUEUE_PAGE } from "./limits.ts";
+import { type Lane, type Line, UNKNOWN } from "./lane.ts";
+import { QUEUE_GROUPS_KEPT, QUEUE_PAGE, READ_AHEAD } from "./limits.ts";
 import type { GroupSettings } from "./messages.ts";
 import type { Group } from "./slots.ts";
 
@@ -45,17 +45,6 @@ export async function load(board: JobBoard, source: BoardSource): Promise<void> 
   await allEnded([...board.lanes.map((lane) => readLines(board, source, lane)), readLoans(board, source)]);
 }
 
-/** Reads a page of the groups with jobs in a lane, and has them all loaded again. Returns where to continue. */
-export async function audit(
-  board: JobBoard,
-  { kind, store }: BoardSource,
-  [lane, after]: readonly [Lane, JobHead],
-): Promise<JobHead | undefined> {
-  const heads = await store.jobHeads(kind, lane.state, after, QUEUE_PAGE);
-  for (const { priority, group } of heads) if (!lane.willSweep(priority)) board.doubt(group!);
-  return heads[QUEUE_PAGE - 1];
-}
-
 async function loadGroups(board: JobBoard, source: BoardSource, groups: readonly Group[]): Promise<void> {
   const settings = await source.settingsOf(groups.map(({ name }) => name));
   for (const [at, group] of groups.entries()) {
@@ -72,14 +61,20 @@ async function loadGroups(board: JobBoard, source: BoardSource, groups: readonly
     group.isLoaded = true;
     // The group may have been forgotten while it was blocked, and have come back for a job of the other lane.
     if (settings !== undefined || board.slots.hasGroupLimit(group)) board.waiting.expect(group, UNKNOWN);
+    if ((group.rule?.groupRate ?? board.slots.limits.groupRate) !== undefined) board.ready.expect(group, UNKNOWN);
     board.changed(group);
   }
 }
 
 async function readLines(board: JobBoard, { kind, store }: BoardSource, lane: Lane): Promise<void> {
-  const lines = board.linesToRead(lane).filter(({ group }) => group.isLoaded);
-  if (lines.length === 0) return;
-  const share = Math.max(1, Math.min(Math.floor(QUEUE_GROUPS_KEPT / lane.lines.size), QUEUE_PAGE));
+  const unread = board.linesToRead(lane);
+  if (unread.length === 0) return;
+  let share = Math.max(1, Math.min(Math.floor(QUEUE_GROUPS_KEPT / lane.lines.size), QUEUE_PAGE));
+  const readsAhead = unread.length < READ_AHEAD.lines && share < READ_AHEAD.jobs;
+  if (readsAhead) share = READ_AHEAD.jobs;
+  const isShort = ({ jobs, rest }: Line): boolean => rest !== undefined && jobs.length < share / 2;
+  const ahead = readsAhead ? lane.leading(READ_AHEAD.lines).filter(isShort) : [];
+  const lines = [...new Set([...unread, ...ahead])].filter(({ group }) => group.isLoaded);
   // The jobs whose grants are on their way are read too. One further row shows whether the line has more.
   const byLimit = Map.groupBy(lines, ({ group }) => 2 ** Math.ceil(Math.log2(share + 1 + pendingIn(group))));
   await allEnded([...byLimit].map(async ([limit, own]) => {

@@ -22,6 +22,8 @@ export interface CensusScope {
   readonly kind: string;
   readonly group?: string | undefined;
   readonly pageSize?: number;
+  /** Called with the counts so far, if a further page follows. */
+  readonly onPage?: (census: JobCensus) => void;
 }
 
 /** Counts jobs. A result of one page is a snapshot. Any other can miss a job that has moved, or count it twice. */
@@ -38,6 +40,7 @@ export async function takeCensus(scope: CensusScope, request: CensusRequest): Pr
     const page = await store.countJobs(kind, { after, upTo, limit }, { ...request, named });
     census = merge(census, page, { ...request, named });
     if (isLast) return census;
+    scope.onPage?.(census);
     after = end;
   }
 }

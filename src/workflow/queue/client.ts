@@ -11,9 +11,9 @@ import { OPERATION_TIMEOUT_MS, PAGE_ROWS } from "../../keyed/limits.ts";
 import { METRICS_WAIT_MS } from "../limits.ts";
 import { EntityAddress } from "../../keyed/entity_ref.ts";
 import type { EntityRouter } from "../../durable/shard/entity_router.ts";
-import type { OperationRoutes, Routes } from "../../keyed/routes.ts";
+import type { Routes } from "../../keyed/routes.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
-import { type Booking, QUEUE_KIND, type QueueOperation, type StoredStatus } from "./messages.ts";
+import { QUEUE_KIND, type QueueOperation, type StatusRequest, type StoredStatus } from "./messages.ts";
 import type { Limits, QueueOverrides, QueueStatus } from "./options.ts";
 import { limitNamesOf, limitText, shownOverrides } from "./overrides.ts";
 import type { QueueMessage } from "./queue_actor.ts";
@@ -58,20 +58,14 @@ function warnOfHiddenLimits(kind: string, hosted: Limits, overrides: QueueOverri
   );
 }
 
-/** Reserves a time for a step's retry under the queue's rate limit, or learns when to ask again. */
-export async function reserveRetryTime(routes: OperationRoutes, kind: string): Promise<Booking> {
-  const operation: QueueOperation = { name: "queue.bookRetry" };
-  return await routes.operate(entityIdOf(QUEUE_KIND, kind), operation, { timeout: Infinity }) as Booking;
-}
-
-/** Reads a kind's queue, with only `group` among its groups if that is given. Returns undefined if there is none. */
+/** Reads a kind's queue, or one of its groups. Returns undefined if there is none. */
 export async function queueDetails(
   router: EntityRouter,
   kind: string,
-  group?: string,
+  request: StatusRequest,
   options?: SendOptions,
 ): Promise<QueueDetails | undefined> {
-  const operation: QueueOperation = { name: "queue.status", group };
+  const operation: QueueOperation = { name: "queue.status", ...request };
   const { timeout = OPERATION_TIMEOUT_MS, signal } = options ?? {};
   const entityId = entityIdOf(QUEUE_KIND, kind);
   const stored = await router.operate(entityId, operation, { timeout, signal }) as StoredStatus | undefined;
@@ -108,14 +102,15 @@ export interface QueueView extends QueueStatus {
 
 /**
  * Returns the status of the queues whose actors run on this node, so that each is reported by only one node. Queues
- * that reply slowly are omitted, because the other metrics matter most when the store is failing.
+ * whose store replies slowly are omitted, because the other metrics matter most when it is failing.
  */
 export async function localQueues(router: EntityRouter): Promise<readonly QueueView[]> {
   const shards = router.shards.filter(({ kinds }) => kinds.has(QUEUE_KIND));
   if (shards.length === 0) return [];
   const found: QueueView[] = [];
+  const request = { acceptsPart: true };
   const read = async (kind: string): Promise<void> => {
-    const details = shards.some((shard) => shard.owns(kind)) ? await queueDetails(router, kind) : undefined;
+    const details = shards.some((shard) => shard.owns(kind)) ? await queueDetails(router, kind, request) : undefined;
     if (details === undefined) return;
     const { status, overriddenGroups } = details;
     found.push({ kind, ...status, overrideCount: limitNamesOf(status.overrides ?? {}).length + overriddenGroups });

@@ -9,59 +9,83 @@ import { DELIVERY_TIMEOUT_MS } from "../../durable/limits.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
 import { JOB_REPORTS_MAX, QUEUE_AUDIT } from "./limits.ts";
-import { type JobChange, type JobReport, QUEUE_KIND } from "./messages.ts";
+import { type JobChange, type JobReport, QUEUE_KIND, type WorkerCapacity } from "./messages.ts";
 import type { Limits } from "./options.ts";
 
 /** Sends one report at a time, for all shards of this process. An audit makes up for one that fails. */
 export class JobReporter {
   readonly #kind: string;
   readonly #limits: Limits | undefined;
+  readonly #capacity: () => WorkerCapacity;
   #changes: JobChange[] = [];
   #needsAudit = false;
+  #isDue = false;
   #isSending = false;
-  #willAskForAudit = false;
+  #willRepeat = false;
+  #hasFailed = false;
   /** The shard that has reported last. Once it has closed, its next owner asks for an audit of all earlier changes. */
   #latestShard!: Shard;
 
-  constructor(kind: string, limits: Limits | undefined) {
+  constructor(kind: string, limits: Limits | undefined, capacity: () => WorkerCapacity) {
     this.#kind = kind;
     this.#limits = limits;
+    this.#capacity = capacity;
   }
 
-  /** Reports a change that `shard` has committed. Without one, asks for an audit. */
-  add(shard: Shard, change?: JobChange): void {
-    this.#latestShard = shard;
-    if (change !== undefined && this.#changes.length < JOB_REPORTS_MAX) this.#changes.push(change);
+  /** Reports a change that `shard` has committed. */
+  add(shard: Shard, change: JobChange): void {
+    if (this.#changes.length < JOB_REPORTS_MAX) this.#changes.push(change);
     else this.#needsAudit = true;
+    this.send(shard);
+  }
+
+  askForAudit(shard: Shard): void {
+    this.#needsAudit = true;
+    this.send(shard);
+  }
+
+  /** Sends a report soon. Each has the capacity of this process. */
+  send(shard: Shard): void {
+    this.#latestShard = shard;
+    this.#isDue = true;
     if (this.#isSending) return;
     this.#isSending = true;
-    queueInRootContext(() => this.#send(shard));
+    queueInRootContext(() => this.#sendAll(shard));
   }
 
-  async #send({ routes, builtIns, isOpen }: Shard): Promise<void> {
+  async #sendAll({ routes, builtIns, isOpen, nodes }: Shard): Promise<void> {
     const queue = entityIdOf(QUEUE_KIND, this.#kind);
     // Jobs can outlive the option `queue`.
     if (this.#limits === undefined && isOpen) builtIns.found(QUEUE_KIND);
-    while (this.#changes.length > 0 || this.#needsAudit) {
-      const changes = this.#changes;
-      const report: JobReport = { name: "queue.report", changes, limits: this.#limits, needsAudit: this.#needsAudit };
-      [this.#changes, this.#needsAudit] = [[], false];
+    while (this.#isDue) {
+      const news = { changes: this.#changes, needsAudit: this.#needsAudit, capacity: this.#capacity() };
+      const report: JobReport = { name: "queue.report", node: nodes.self, limits: this.#limits, ...news };
+      this.#changes = [];
+      this.#needsAudit = this.#isDue = false;
       try {
         await routes.operate(queue, report, { timeout: DELIVERY_TIMEOUT_MS });
       } catch {
-        this.#askForAuditLater();
+        this.#hasFailed = true;
       }
+      this.#repeatLater();
     }
     this.#isSending = false;
   }
 
-  /** The dispatcher also audits by itself, but slowly. */
-  #askForAuditLater(): void {
-    if (this.#willAskForAudit || !this.#latestShard.isOpen) return;
-    this.#willAskForAudit = true;
-    scheduleInBackground(this.#latestShard.clock, QUEUE_AUDIT.everyMs, () => {
-      this.#willAskForAudit = false;
-      if (this.#latestShard.isOpen) this.add(this.#latestShard);
+  /**
+   * After a failure, asks for an audit, which the dispatcher would do only slowly by itself. While steps run, repeats
+   * the capacity, which a dispatcher that has moved does not know.
+   */
+  #repeatLater(): void {
+    const { isOpen, isShared, clock } = this.#latestShard;
+    if (this.#willRepeat || !isOpen || !(this.#hasFailed || isShared)) return;
+    this.#willRepeat = true;
+    scheduleInBackground(clock, QUEUE_AUDIT.everyMs, () => {
+      const hasFailed = this.#hasFailed;
+      this.#willRepeat = this.#hasFailed = false;
+      const { runningSteps, idleAttempts } = this.#capacity();
+      if (hasFailed && this.#latestShard.isOpen) this.askForAudit(this.#latestShard);
+      else if (runningSteps + idleAttempts > 0) this.send(this.#latestShard);
     });
   }
 }

@@ -20,10 +20,25 @@ export const QUEUE_PAGE = 500;
 export const QUEUE_GROUPS_KEPT = 2_000;
 
 /**
+ * If fewer than `lines` have to be read, a dispatcher reads that many of the next lines, with up to `jobs` each. Many
+ * groups with short lines, which their priorities serve one after the other, would otherwise cost a read each.
+ */
+export const READ_AHEAD = { lines: 32, jobs: 31 } as const;
+
+/**
  * For how long after a page of a sweep the known groups are served, if that page had only blocked groups. A sweep
  * through a million such groups would otherwise stop the queue.
  */
 export const SWEEP_PAUSE_MS = 100;
+
+/**
+ * The default `concurrency`, for each worker without `maxSteps`. It bounds the memory of a hanging service's jobs, and
+ * is high enough that hundreds of groups can hang without delaying the others.
+ */
+export const JOBS_PER_WORKER = 1_000;
+
+/** How long after it was sent a grant is overdue; see `DelayLimit`. This allows for loading its job. */
+export const GRANT_DELAY_MS = 1_000;
 
 /** The most grants that await their replies. It bounds the burst of a queue without a limit. */
 export const GRANTS_IN_FLIGHT_MAX = 1_000;
@@ -52,21 +67,16 @@ export const CENSUS_PAGE = 10_000;
 
 /**
  * Counting visits every job. So the counts of a queue with more than `jobs` are reused for `factor` times as long as
- * they took, which bounds the share of the store that a dashboard can use.
+ * they took, which bounds the share of the store that a dashboard can use. After that, a reader waits `waitMs` for the
+ * next counts, and otherwise gets the latest, unless they have been due for `staleMs`.
  */
-export const CENSUS_REUSE = { jobs: 10_000, factor: 10 } as const;
+export const CENSUS_REUSE = { jobs: 10_000, factor: 10, waitMs: 250, staleMs: 300_000 } as const;
 
 /** The rows that a queue processes per turn when it expires or moves the admissions of groups. */
 export const QUEUE_SWEEP_ROWS = 500;
 
 /** How many timed pauses of groups a turn ends, and how many surplus admissions it deletes. */
 export const CHORES_PER_TURN_MAX = 8;
-
-/**
- * Under an overridden rate, a retry books a time at most one period plus `aheadMs` ahead. If no such time is free, the
- * retry asks again after `askAgainMs`, which is long enough for its workflow to leave memory.
- */
-export const RETRY_RESERVATION = { aheadMs: 60_000, askAgainMs: 120_000 } as const;
 
 /** The maximum number of keys, and of groups, in a queue's status: about as many as a person will read. */
 export const QUEUE_SHOWN_MAX = 20;

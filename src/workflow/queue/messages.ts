@@ -7,6 +7,7 @@ import { keepDistinct } from "../../base/data/short_text.ts";
 import type { Message } from "../../actor/message.ts";
 import type { ErrorCode } from "../../keyed/error_codes.ts";
 import type { JobRow, JobState, JobVersion, LenderField } from "../../store/jobs.ts";
+import type { GrantedRate } from "../history/history.ts";
 import type { GroupRule, RuleCounts } from "./group_rules.ts";
 import { QUEUE_ID_LENGTH_MAX } from "./limits.ts";
 import type { Limits, QueueOverrides, QueueStatus } from "./options.ts";
@@ -45,8 +46,16 @@ export interface GroupSettings {
 /** Whether the rates allow a job to begin. If not, it names the obstacle. */
 export type RateVerdict = "booked" | "group" | "queue";
 
-/** The time that is reserved for a retry, or when to ask again. Times are in Unix milliseconds. */
-export type Booking = number | { readonly askAt: number };
+/**
+ * A `ready` job that waits for a count of the rates is stored with a priority above this one. So it never stands in the
+ * way of a job that needs no count.
+ */
+export const COUNTED_PRIORITY = 1e200;
+
+/** Maps a priority to one above {@linkcode COUNTED_PRIORITY}, and keeps the order. `asinh` is always within ±711. */
+export function countedPriorityOf(priority: number): number {
+  return COUNTED_PRIORITY * (1_000 + Math.asinh(priority));
+}
 
 /** A JSON-serializable form of {@linkcode QueueStatus}. */
 export interface StoredStatus extends Omit<QueueStatus, keyof Limits> {
@@ -61,6 +70,19 @@ export interface StoredStatus extends Omit<QueueStatus, keyof Limits> {
 export interface JobChange extends Omit<JobRow, "state"> {
   readonly key: string;
   readonly state?: JobState | undefined;
+  /** Set if the job has freed its slot before a commit. The change then follows the row with the same version. */
+  readonly isEarly?: true;
+}
+
+/** How many jobs of a kind one process can run. */
+export interface WorkerCapacity {
+  /** Undefined if the program has not set the option. */
+  readonly maxSteps: number | undefined;
+  readonly runningSteps: number;
+  /** A closing process has room only for the steps that it is finishing. */
+  readonly isClosing: boolean;
+  /** The attempts that wait for another workflow. Their jobs must leave room for it. */
+  readonly idleAttempts: number;
 }
 
 /** The changes that a process has committed since its last report. They are hints, which may be lost or late. */
@@ -71,13 +93,22 @@ export interface JobReport {
   readonly limits: Limits | undefined;
   /** Whether earlier changes may have gone unreported. */
   readonly needsAudit: boolean;
+  /** The node of the process. */
+  readonly node: string;
+  readonly capacity: WorkerCapacity;
 }
 
 /** A request to the shard that has a queue's actor. */
 export type QueueOperation =
   | JobReport
-  | { readonly name: "queue.status"; readonly group: string | undefined }
-  | { readonly name: "queue.bookRetry" };
+  | ({ readonly name: "queue.status" } & StatusRequest);
+
+/** Asks for the status of a queue, or of one of its groups. */
+export interface StatusRequest {
+  readonly group?: string | undefined;
+  /** Whether the counts so far will do, if the first count of a large backlog has not ended. */
+  readonly acceptsPart?: boolean;
+}
 
 /** A dispatcher's decision about a job. It is committed only while `term` is the latest. */
 interface Decision extends JobVersion, Message<DecisionReply | undefined> {
@@ -89,13 +120,13 @@ export interface DecisionReply {
   readonly job: JobRow | undefined;
 }
 
-/** Gives a slot to a job that is waiting or ready. It has no effect if the row has changed since it was read. */
+/** Gives a job a slot, a count of the rates, or both. It has no effect if the row has changed since it was read. */
 export interface Grant extends Decision {
   readonly type: "grant";
-  /** With a rate limit, the time at which the job was counted. */
-  readonly at?: number | undefined;
-  /** An overridden `concurrency`, which the default `maxSteps` follows. */
-  readonly concurrency?: number | undefined;
+  /** When the dispatcher decided, as Unix time in milliseconds. */
+  readonly at: number;
+  /** Set if a rate applies to the job. */
+  readonly rate: GrantedRate | undefined;
 }
 
 /** The verdict of the `busy` policy on a run: it is dismissed for a `reason`, or else may wait for a slot. */

@@ -3,28 +3,40 @@
  * @module
  */
 
-import type { AnyDurable } from "../../durable/actor/durable_actor.ts";
+import { type AnyDurable, DurableActor } from "../../durable/actor/durable_actor.ts";
 import { HostedKind } from "../../durable/actor/hosted_kind.ts";
 import type { TurnContext } from "../../durable/actor/turn/turn_context.ts";
 import type { BuiltIn, MessagesHandledBy } from "../../durable/shard/built_ins.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
+import { AuditSchedule } from "./audit.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { GroupRate, type GroupRateState } from "./group_rate.ts";
 import { type GroupRule, GroupRules, PAUSED_INDEFINITELY } from "./group_rules.ts";
-import { RETRY_RESERVATION } from "./limits.ts";
-import { type Booking, type GroupSettings, QUEUE_KIND, type QueueSettings, type RateVerdict } from "./messages.ts";
-import { OldQueue, type OldQueueState } from "./old_queue.ts";
+import {
+  type Adopt,
+  type GroupSettings,
+  type OldJob,
+  QUEUE_KIND,
+  type QueueSettings,
+  type RateVerdict,
+} from "./messages.ts";
+import { type IndexKey, type Join, type MigrationCursor, OldQueue, type OldQueueState } from "./old_queue.ts";
 import type { Limits, QueueOverrides } from "./options.ts";
 import { applyPatch, isSameJson, overridesHidingNewLimits, type Patch, withOverrides } from "./overrides.ts";
 import { QueueRate, type QueueRateState } from "./queue_rate.ts";
 import { queuesIn } from "./shard_queues.ts";
 
 /** The built-in actor kind that implements queues. */
-export const QUEUES: BuiltIn = {
-  name: QUEUE_KIND,
-  host: () =>
-    new HostedKind(QUEUE_KIND, () => new Queue() as unknown as AnyDurable, { isBuiltIn: true, hasPlainData: true }),
-};
+export const QUEUES: BuiltIn = { name: QUEUE_KIND, host: () => new QueueKind() };
+
+/** The queues of one process. */
+export class QueueKind extends HostedKind {
+  readonly auditSchedule: AuditSchedule = new AuditSchedule();
+
+  constructor() {
+    super(QUEUE_KIND, () => new Queue() as unknown as AnyDurable, { isBuiltIn: true, hasPlainData: true });
+  }
+}
 
 /** The queue actor's state. The field names are stored, so they must not change. */
 interface QueueState extends GroupRateState, QueueRateState, OldQueueState {
@@ -55,10 +67,11 @@ export type QueueMessage = MessagesHandledBy<Queue>;
 const PAUSE_TIMER = "pause";
 
 /** Stores what operators and deployments have set for a queue, and tells the queue's `Dispatcher` of each change. */
-class Queue extends OldQueue<QueueState> {
+class Queue extends DurableActor<never, QueueState> {
   readonly #rules: GroupRules = new GroupRules(this as unknown as AnyDurable, () => this.state);
   readonly #groupRate: GroupRate = new GroupRate(this as unknown as AnyDurable, () => this.state, this.#rules);
   readonly #rate: QueueRate = new QueueRate(this as unknown as AnyDurable, () => this.state);
+  readonly #old: OldQueue = new OldQueue(this as unknown as AnyDurable, () => this.state);
 
   constructor() {
     super({ limits: {}, serial: 0, rated: 0 });
@@ -82,20 +95,16 @@ class Queue extends OldQueue<QueueState> {
     return groups.map((name) => ({ rule: this.#rules.of(name), isThrottled: !this.#groupRate.allows(name) }));
   }
 
-  /**
-   * Counts one job of each of the `groups` toward the rates, as far as they allow. The first `reserved` of them
-   * have been counted toward the queue's rate already.
-   */
-  book({ groups, reserved }: { groups: readonly string[]; reserved: number }, ctx: TurnContext): Bookings {
+  /** Counts one job of each of the `groups` toward the rates, as far as they allow. */
+  book({ groups }: { groups: readonly string[] }, ctx: TurnContext): Bookings {
     const { now } = ctx;
     const { isPaused } = this.#settings!;
     this.#groupRate.load(groups);
     this.#rate.load(groups.length + 1);
-    const verdicts = groups.map((group, index): RateVerdict => {
-      const needsRate = index >= reserved;
-      if (isPaused || (needsRate && this.#rate.allowedAt > now)) return "queue";
+    const verdicts = groups.map((group): RateVerdict => {
+      if (isPaused || this.#rate.allowedAt > now) return "queue";
       if (this.#rules.isPaused(group) || !this.#groupRate.allows(group)) return "group";
-      if (needsRate) this.#rate.count(now);
+      this.#rate.count(now);
       const groupRate = this.#groupRate.rateOf(group);
       if (groupRate === undefined) return "booked";
       this.#groupRate.add(group, now, ++this.state.serial);
@@ -103,22 +112,6 @@ class Queue extends OldQueue<QueueState> {
       return "booked";
     });
     return { verdicts, at: now, allowedAt: this.#rate.allowedAt };
-  }
-
-  /** Reserves a time for the retry of a step. With `alternates`, it first reserves one for a waiting job. */
-  bookRetry({ alternates }: { alternates: boolean }, ctx: TurnContext): { booking: Booking; reservedAt?: number } {
-    // Do not book far ahead under an override: a booked time cannot be revoked, so a low rate could outlast its
-    // override by hours.
-    const rate = this.state.overridden?.overrides.rate;
-    if (rate && this.#rate.allowedAt > ctx.now + rate.per + RETRY_RESERVATION.aheadMs) {
-      return { booking: { askAt: ctx.now + RETRY_RESERVATION.askAgainMs } };
-    }
-    const reserve = (): number => {
-      const at = Math.max(ctx.now, this.#rate.allowedAt);
-      this.#rate.count(at);
-      return at;
-    };
-    return { ...alternates && { reservedAt: reserve() }, booking: reserve() };
   }
 
   /** Reads the settings, and the groups with a rule that a status lists. Undefined if the kind never had a queue. */
@@ -153,9 +146,10 @@ class Queue extends OldQueue<QueueState> {
   configure({ limits }: { limits: Limits }, ctx: TurnContext): QueueOverrides | undefined {
     const { overridden } = this.state;
     this.state.limitsAt = ctx.now;
+    this.#rate.releaseReservations(ctx.now);
     this.state.overridden = overridden && { ...overridden, hosted: limits };
     this.#applyLimits({ ...limits, ...overridden?.overrides }, ctx);
-    if (ctx.earlierTimers?.get("dispatch") === undefined) ctx.runAtStart({ type: "dispatch" });
+    dispatchAtStart(ctx);
     return this.state.overridden && overridesHidingNewLimits(this.state.overridden);
   }
 
@@ -167,7 +161,7 @@ class Queue extends OldQueue<QueueState> {
     const after = withOverrides(before, hosted, change);
     this.state.overridden = after;
     this.#applyLimits({ ...hosted, ...after?.overrides }, ctx);
-    this.#rate.changedFrom(limits.rate, ctx.now);
+    this.#rate.changedFrom(limits.rate);
     return !isSameJson(after?.overrides, before?.overrides);
   }
 
@@ -218,6 +212,71 @@ class Queue extends OldQueue<QueueState> {
     ctx.runLater(until - ctx.now, { type: "wake" }, { name: PAUSE_TIMER });
     this.#announceSettings(ctx);
     return !settings.isPaused;
+  }
+
+  // -------------------------------------------------------------------------------------- jobs of the formats 3 to 5
+
+  beginMigration(_: unknown, ctx: TurnContext): OldQueue["progress"] {
+    dispatchAtStart(ctx);
+    return this.#old.progress;
+  }
+
+  readOldJobs({ index, after }: { index: string; after: IndexKey | undefined }): [IndexKey, string, OldJob][] {
+    return this.#old.readJobs(index, after);
+  }
+
+  findStrangers({ keys }: { keys: readonly string[] }): string[] {
+    return this.#old.findStrangers(keys);
+  }
+
+  /** Stores the progress. The journals `held` cannot be read now, and get their requests as stored tells. */
+  noteMigrated({ cursor, held }: { cursor: MigrationCursor; held: [string, Adopt][] }, ctx: TurnContext): void {
+    this.state.migration = cursor;
+    for (const [key, request] of held) ctx.tell<Adopt>({ name: ctx.key }, key, request);
+  }
+
+  endMigration(): void {
+    this.#old.clear();
+  }
+
+  /** This and the following handlers take stored tells. */
+  join({ ticket: { key, startedAt, group, priority }, lender }: Join, ctx: TurnContext): void {
+    const job = { run: startedAt, group, priority };
+    ctx.tell<Adopt>({ name: ctx.key }, key, { type: "adopt", job, caller: lender });
+  }
+
+  joinRated(request: Join, ctx: TurnContext): void {
+    this.join(request, ctx);
+  }
+
+  joinWorking(request: Join, ctx: TurnContext): void {
+    this.join(request, ctx);
+  }
+
+  borrow({ key, lender }: { key: string; lender: string }, ctx: TurnContext): void {
+    ctx.tell<Adopt>({ name: ctx.key }, key, { type: "adopt", caller: lender });
+  }
+
+  /**
+   * The journal knows all that this and the following tells said. They only start the dispatcher, which nothing else
+   * does if the kind has lost the option `queue`.
+   */
+  proceed(message: unknown, ctx: TurnContext): void {
+    if (this.state.waiting === undefined) return;
+    dispatchAtStart(ctx);
+    this.dispatch(message, ctx);
+  }
+
+  changeWork(request: unknown, ctx: TurnContext): void {
+    this.proceed(request, ctx);
+  }
+
+  rebook(request: unknown, ctx: TurnContext): void {
+    this.proceed(request, ctx);
+  }
+
+  leave(request: unknown, ctx: TurnContext): void {
+    this.proceed(request, ctx);
   }
 
   get #settings(): QueueSettings | undefined {
@@ -278,4 +337,9 @@ class Queue extends OldQueue<QueueState> {
     this.state.refillAt = at;
     if (at !== undefined) ctx.runLater(at - ctx.now, { type: "refill" });
   }
+}
+
+/** Makes each process that gets the queue's shard start the dispatcher. */
+function dispatchAtStart(ctx: TurnContext): void {
+  if (ctx.earlierTimers?.get("dispatch") === undefined) ctx.runAtStart({ type: "dispatch" });
 }

@@ -36,7 +36,9 @@ export class QueueControls {
     refuseUnknown(KNOWN_OPTIONS.queue, options);
     const group = groupIn(name, options);
     if (group !== undefined) this.#requireGroups(name, "read");
-    const details = this.#mayHaveQueue(name) ? await queueDetails(this.#core.home, name, group, options) : undefined;
+    const details = this.#mayHaveQueue(name)
+      ? await queueDetails(this.#core.home, name, { group }, options)
+      : undefined;
     if (details !== undefined) {
       return { ...details, ...optional("hasGroups", this.#hostedWorkflow(name)?.hasQueueGroups) };
     }

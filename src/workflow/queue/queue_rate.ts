@@ -8,7 +8,7 @@ import { Collection } from "../../durable/collection/collection.ts";
 import { ROWS_PER_READ_MAX } from "../../durable/collection/limits.ts";
 import { CHORES_PER_TURN_MAX } from "./limits.ts";
 import type { Limits } from "./options.ts";
-import { isSameJson, type OverrideRecord } from "./overrides.ts";
+import { type OverrideRecord } from "./overrides.ts";
 
 /** The part of a queue's stored state that {@linkcode QueueRate} uses. The field names must not change. */
 export interface QueueRateState {
@@ -27,7 +27,7 @@ export interface QueueRateState {
 /** Enforces the `rate` of one queue by storing the times of its latest admissions. */
 export class QueueRate {
   readonly #queueState: () => QueueRateState;
-  /** The times of the latest admissions, by sequence number. A retry can book a time in the future. */
+  /** The times of the latest admissions, by sequence number. */
   readonly #admissions: Collection<number, number>;
 
   /** `queueState` returns the stored state of `actor`. */
@@ -67,17 +67,19 @@ export class QueueRate {
     }
   }
 
-  /** Adapts the window after a change of the overrides. `before` is the rate that was in force until `now`. */
-  changedFrom(before: Limits["rate"], now: number): void {
+  /** Adapts the window after a change of the overrides. `before` is the rate that was in force until then. */
+  changedFrom(before: Limits["rate"]): void {
     const queueState = this.#queueState();
-    const { rated, limits: { rate } } = queueState;
-    if (isSameJson(before, rate)) return;
+    const { rated } = queueState;
     if (before !== undefined && this.#retainedCount < before.count) {
       queueState.surplusFrom ??= Math.max(0, rated - before.count);
     }
-    if ((this.#admissions.get(rated - 1) ?? now) <= now) return;
-    // Retries may have reserved future times under the earlier rate. Move those times to now. Otherwise no job could
-    // begin before the last of them, even under a higher rate.
+  }
+
+  /** Moves the future times that earlier releases reserved for retries to `now`. Those retries are counted again. */
+  releaseReservations(now: number): void {
+    const { rated } = this.#queueState();
+    if (rated === 0 || (this.#admissions.get(rated - 1) ?? now) <= now) return;
     for (const [number, at] of this.#admissions.range({ reverse: true, limit: ROWS_PER_READ_MAX })) {
       if (at > now) this.#admissions.set(number, now);
     }

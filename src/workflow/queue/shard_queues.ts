@@ -6,7 +6,8 @@
 import type { Operation } from "../../keyed/routes.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
 import { Dispatcher } from "./dispatcher.ts";
-import type { QueueOperation } from "./messages.ts";
+import { QUEUE_KIND, type QueueOperation } from "./messages.ts";
+import type { QueueKind } from "./queue_actor.ts";
 import { StatusReader } from "./status.ts";
 
 export function isQueueOperation(operation: Operation): operation is QueueOperation {
@@ -33,7 +34,8 @@ export class ShardQueues {
   /** Returns the dispatcher of a kind's queue, and starts it if necessary. A closing shard has none. */
   dispatcherOf(kind: string): Dispatcher | undefined {
     if (this.#isClosed || this.#dispatchers.has(kind)) return this.#dispatchers.get(kind);
-    const dispatcher = new Dispatcher(this.#shard, kind, () => {
+    const { auditSchedule } = this.#shard.kinds.get(QUEUE_KIND) as QueueKind;
+    const dispatcher = new Dispatcher(this.#shard, kind, auditSchedule, () => {
       // If this node has lost the shard, it finds that out when the next dispatcher stores its term.
       dispatcher.close();
       this.#dispatchers.delete(kind);
@@ -47,15 +49,12 @@ export class ShardQueues {
     if (operation.name === "queue.status") {
       const working = (): number => this.#dispatchers.get(kind)?.working ?? 0;
       if (!this.#statusReaders.has(kind)) this.#statusReaders.set(kind, new StatusReader(this.#shard, kind, working));
-      const status = await this.#statusReaders.get(kind)!.read(operation.group);
+      const status = await this.#statusReaders.get(kind)!.read(operation);
       if (status === undefined) this.#statusReaders.delete(kind);
       return status;
     }
-    const dispatcher = this.dispatcherOf(kind);
-    // The dispatcher of the shard's next owner reads all changes from the store.
-    if (operation.name === "queue.report") return dispatcher?.report(operation);
-    if (dispatcher === undefined) throw new Error(`Cannot reach the queue of "${kind}": its shard is closing`);
-    return await dispatcher.bookRetry();
+    // A closing shard has no dispatcher. That of its next owner reads all changes from the store.
+    return this.dispatcherOf(kind)?.report(operation);
   }
 
   close(): void {

@@ -63,6 +63,10 @@ export class Group {
   working = 0;
   /** The group's position in the round-robin order. Lower numbers are served first. */
   turn: number;
+  /** The key of the last job that was served, if it had returned from a wait. Its group has then had its turn. */
+  lastReturned: string | undefined;
+  /** What the rates have counted last. Retries and new jobs take turns. */
+  lastCounted: "retry" | "new" | undefined;
   /** Whether `rule`, `isThrottled` and, under a `groupLimit`, all `holders` are known. Until then it gets no slot. */
   isLoaded = false;
   rule: GroupRule | undefined;
@@ -81,7 +85,11 @@ export class Slots {
   readonly groups: Map<string, Group> = new Map();
   readonly holders: Map<string, Holder> = new Map();
   readonly count: SlotCount = new SlotCount();
+  /** The rows of the working jobs that ask the rates to count a retry, in the order of their requests. */
+  readonly retrying: Map<Holder, JobChange> = new Map();
   working = 0;
+  /** How many jobs the workers can run. */
+  capacity = 0;
   #turns = 0;
 
   /** Returns a group, and puts a new one at the back of the round-robin order. */
@@ -107,10 +115,14 @@ export class Slots {
     return rule?.groupLimit ?? this.limits.groupLimit ?? Infinity;
   }
 
+  hasRate({ rule }: Group): boolean {
+    return (this.limits.rate ?? this.limits.groupRate ?? rule?.groupRate) !== undefined;
+  }
+
   /** Whether a further job may work. Jobs beyond a lowered `limit` obey it as they would a `concurrency`. */
   get mayWork(): boolean {
     const { limit = Infinity, concurrency = this.count.taken > limit ? limit : Infinity } = this.limits;
-    return this.working < concurrency;
+    return this.working < Math.min(concurrency, this.capacity);
   }
 
   /** Whether `limit` allows a job with this lender. */
@@ -143,6 +155,7 @@ export class Slots {
     this.holders.set(id, holder);
     group.holders.add(holder);
     this.#countWork(holder, 1);
+    if (state === "working" && job.isRated && !isPending) this.retrying.set(holder, job);
     // A postponed job keeps a slot only under a limit of 1, so that no later job overtakes it.
     if (state !== "aside" || this.limits.limit === 1) this.count.add(id, lender);
     if (state !== "aside" || this.groupLimitOf(group) === 1) group.slots.add(id, groupLender);
@@ -154,6 +167,7 @@ export class Slots {
     this.holders.delete(id);
     group.holders.delete(holder);
     this.#countWork(holder, -1);
+    this.retrying.delete(holder);
     this.count.remove(id, lender);
     group.slots.remove(id, groupLender);
   }

@@ -4,21 +4,20 @@
  */
 
 import { waitAtMost } from "../../base/waiting/delay.ts";
-import { ignore } from "../../base/waiting/ignore.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
 import {
   ADMITTED_STATES,
   backlogOf,
   type CensusRequest,
   hasUndelayedJobs,
-  type JobCensus,
   type JobCounts,
   NO_JOBS,
 } from "../../store/jobs.ts";
 import { takeCensus } from "./census.ts";
 import { PAUSED_INDEFINITELY } from "./group_rules.ts";
-import { CENSUS_REUSE, MIGRATION, QUEUE_SEARCH_MAX, QUEUE_SHOWN_MAX } from "./limits.ts";
-import type { StoredStatus } from "./messages.ts";
+import { type Count, JobCounter } from "./job_counter.ts";
+import { MIGRATION, QUEUE_SEARCH_MAX, QUEUE_SHOWN_MAX } from "./limits.ts";
+import type { StatusRequest, StoredStatus } from "./messages.ts";
 import type { QueueStatus } from "./options.ts";
 import { queuesIn } from "./shard_queues.ts";
 import { askOwnQueue } from "./term.ts";
@@ -30,20 +29,18 @@ export class StatusReader {
   readonly #shard: Shard;
   readonly #kind: string;
   readonly #working: () => number;
-  /** The latest census, if it was slow. */
-  #reused: { readonly census: JobCensus; readonly until: number } | undefined;
-  /** The census in progress. One at a time is enough, however many callers there are. */
-  #counting: Promise<JobCensus> | undefined;
+  readonly #counter: JobCounter;
 
   /** `working` tells how many jobs the dispatcher counts as working. */
   constructor(shard: Shard, kind: string, working: () => number) {
     this.#shard = shard;
     this.#kind = kind;
     this.#working = working;
+    this.#counter = new JobCounter(shard, kind);
   }
 
-  /** Returns undefined if the kind never had a queue. With `only`, the status lists only that group. */
-  async read(only: string | undefined): Promise<StoredStatus | undefined> {
+  /** Returns undefined if the kind never had a queue. With a group, the status counts only its jobs. */
+  async read({ group: only, acceptsPart = false }: StatusRequest): Promise<StoredStatus | undefined> {
     const [shard, kind] = [this.#shard, this.#kind];
     let stored = await askOwnQueue(shard, kind, { type: "look" });
     if (stored?.settings.unmigrated !== undefined) {
@@ -54,7 +51,10 @@ export class StatusReader {
     if (stored === undefined) return undefined;
     const { limits, hosted, overrides, isPaused, pausedUntil, ruleCounts, unmigrated = 0 } = stored.settings;
     const ruled = only === undefined ? stored.ruledGroups : [only];
-    const { total, groupCount, groups } = await this.#count(ruled, only, (ruleCounts?.paused ?? 0) > 0);
+    const oldest = ruleCounts?.paused ? QUEUE_SEARCH_MAX : QUEUE_SHOWN_MAX;
+    const count = await this.#count({ named: ruled, largest: QUEUE_SHOWN_MAX, oldest }, { group: only, acceptsPart });
+    const { groupCount, groups } = count.census;
+    const total = only === undefined ? count.census.total : groups.get(only) ?? NO_JOBS;
     const withJobs = [...groups.keys()].filter((name) => hasUndelayedJobs(groups.get(name)!))
       .sort((a, b) => backlogOf(groups.get(b)!) - backlogOf(groups.get(a)!) || (a < b ? -1 : 1));
     const all = [...new Set([...ruled, ...withJobs])];
@@ -63,20 +63,24 @@ export class StatusReader {
     const shown = only === undefined ? [...new Set([...ruled, ...withJobs.slice(0, QUEUE_SHOWN_MAX)])] : [only];
     const otherGroups = groupCount - shown.filter((name) => withJobs.includes(name)).length;
     const unpaused = withJobs.filter((name) => rules.get(name)?.pausedUntil === undefined);
-    const since = Math.min(...unpaused.map((name) => groups.get(name)!.since ?? Infinity));
-    const countsWork = limits.concurrency !== undefined || limits.groupConcurrency !== undefined;
+    const ownConcurrency = only === undefined ? undefined : rules.get(only)?.groupConcurrency;
+    const countsWork = (limits.concurrency ?? limits.groupConcurrency ?? ownConcurrency) !== undefined;
     // The table also counts the jobs that have freed their slots, and whose ends are about to be stored.
     const workingMax = Math.max(limits.concurrency ?? Infinity, this.#working());
     const capped = (counts: JobCounts): JobCounts => ({ ...counts, working: Math.min(counts.working, workingMax) });
+    const [oldestMs, runningKeys] = await Promise.all([
+      this.#oldestMs(count, unpaused),
+      this.#runningKeys(capped(total), countsWork, only),
+    ]);
     return {
       limits,
       hosted,
       ruleCounts,
       ...overrides && { overrides },
       ...isPaused && { isPaused, ...pausedUntil !== undefined && { pausedUntil } },
-      ...shownCounts(capped({ ...total, waiting: total.waiting + unmigrated }), countsWork),
-      oldestMs: Math.max(0, Math.floor(shard.now()) - since),
-      runningKeys: await this.#runningKeys(capped(total), countsWork),
+      ...shownCounts(capped({ ...total, waiting: total.waiting + (only === undefined ? unmigrated : 0) }), countsWork),
+      oldestMs,
+      runningKeys,
       groups: shown.map((name) => {
         const { pausedUntil, ...overrides } = rules.get(name) ?? {};
         return {
@@ -90,36 +94,34 @@ export class StatusReader {
     };
   }
 
-  async #count(named: readonly string[], only: string | undefined, hasPauses: boolean): Promise<JobCensus> {
-    const { store, clock } = this.#shard;
-    const request: CensusRequest = { named, largest: QUEUE_SHOWN_MAX, oldest: hasPauses ? QUEUE_SEARCH_MAX : 1 };
-    // A census in progress may lack the caller's latest jobs, so it will do only if it turns out to be reusable.
-    await this.#counting?.catch(ignore("Its own caller gets the error"));
-    const reused = this.#reused !== undefined && clock.now() < this.#reused.until ? this.#reused.census : undefined;
-    if (reused === undefined && this.#counting === undefined) {
-      return await (this.#counting = this.#countAll(request).finally(() => this.#counting = undefined));
-    }
-    const census = reused ?? await this.#counting!;
-    const missing = only === undefined ? named.filter((name) => !census.groups.has(name)) : [only];
-    const counts = await Promise.all(missing.map((group) => takeCensus({ store, kind: this.#kind, group }, request)));
-    return { ...census, groups: new Map([census, ...counts].flatMap(({ groups }) => [...groups])) };
+  async #count(request: CensusRequest, { group, acceptsPart = false }: StatusRequest): Promise<Count> {
+    const scope = { store: this.#shard.store, kind: this.#kind };
+    if (group !== undefined) return { census: await takeCensus({ ...scope, group }, request) };
+    const count = await this.#counter.read(request, acceptsPart);
+    if (count.at === undefined || acceptsPart) return count;
+    // A group may have got its rule since the count began.
+    const missing = request.named.filter((name) => !count.census.groups.has(name));
+    const counts = await Promise.all(missing.map((group) => takeCensus({ ...scope, group }, request)));
+    const groups = new Map([count.census, ...counts].flatMap(({ groups }) => [...groups]));
+    return { ...count, census: { ...count.census, groups } };
   }
 
-  async #countAll(request: CensusRequest): Promise<JobCensus> {
-    const { store, clock } = this.#shard;
-    const startedAt = clock.now();
-    const census = await takeCensus({ store, kind: this.#kind }, request);
-    const { total } = census;
-    const isLarge = backlogOf(total) + total.delayed + total.idle + total.working > CENSUS_REUSE.jobs;
-    const until = clock.now() + CENSUS_REUSE.factor * (clock.now() - startedAt);
-    this.#reused = isLarge ? { census, until } : undefined;
-    return census;
+  /** The jobs of an earlier count may have begun since, so only those that are first in their groups go on aging. */
+  async #oldestMs({ census, at }: Count, groups: readonly string[]): Promise<number> {
+    const { store, now } = this.#shard;
+    const since = Math.min(...groups.map((name) => census.groups.get(name)!.since ?? Infinity));
+    const first = at === undefined ? [] : await store.jobsOfGroups(this.#kind, ["waiting", "ready"], groups, 1);
+    const ages = first.map(({ run, since = run }) => now() - since);
+    return Math.floor(Math.max(0, (at ?? now()) - since, ...ages));
   }
 
-  async #runningKeys({ working, idle, ready }: JobCounts, countsWork: boolean): Promise<string[]> {
+  async #runningKeys({ working, idle, ready }: JobCounts, countsWork: boolean, group?: string): Promise<string[]> {
     if (working + idle + ready === 0) return [];
     const states = countsWork ? ["working"] as const : ADMITTED_STATES.filter((state) => state !== "aside");
-    const jobs = await this.#shard.store.jobsInStates(this.#kind, states, QUEUE_SHOWN_MAX);
+    const { store } = this.#shard;
+    const jobs = group === undefined
+      ? await store.jobsInStates(this.#kind, states, QUEUE_SHOWN_MAX)
+      : await store.jobsOfGroups(this.#kind, states, [group], QUEUE_SHOWN_MAX);
     const inOrder = jobs.toSorted((a, b) => a.group === b.group ? a.serial - b.serial : a.group < b.group ? -1 : 1);
     return inOrder.slice(0, Math.min(countsWork ? working : Infinity, QUEUE_SHOWN_MAX)).map(({ key }) => key);
   }

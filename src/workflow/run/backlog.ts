@@ -35,17 +35,12 @@ export class WorkflowBacklog {
   /** The total weight of the large inputs of the active runs. `RunFootprint` updates it. */
   inputWeight = 0;
   readonly #permits: Pick<StepPermits, "taken">;
-  #maxSteps: number;
+  readonly #maxSteps: number;
   readonly #waiters: Queue<CacheSlotWaiter> = new Queue();
   #takenCacheSlots = 0;
 
   constructor(permits: Pick<StepPermits, "taken">, maxSteps: number) {
     this.#permits = permits;
-    this.#maxSteps = maxSteps;
-  }
-
-  /** Adapts the backlog to a changed `maxSteps`. */
-  resize(maxSteps: number): void {
     this.#maxSteps = maxSteps;
   }
 

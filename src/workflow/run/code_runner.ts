@@ -50,7 +50,7 @@ export interface CodeRunnerHost {
   /** Called when the workflow function was put on hold. */
   codeHeld(): void;
   /** Called with the stored state of the queue slot, whenever the journal has reported its progress. */
-  slotRead(work: WorkState | undefined): void;
+  slotRead(work: WorkState | undefined, awaitsCount: boolean | undefined): void;
   /** Called when the workflow function has ended with a result, before that is committed. */
   codeReturned(): void;
 }
@@ -195,10 +195,11 @@ export class CodeRunner {
     if (!this.hasActivationInputs && this.replay.isOnlyWaiting) this.#reportWarnings(this.replay);
   }
 
-  #applyProgress({ summary, hasCodeEnded, expired, arrived }: Progress): void {
+  #applyProgress({ summary, hasCodeEnded, expired, arrived, rate, awaitsCount }: Progress): void {
     this.#cursor.setSummary(summary);
     this.hasEnded = hasCodeEnded;
-    this.#run.slotRead(workStateOf(summary));
+    this.#run.slotRead(workStateOf(summary), awaitsCount);
+    this.#steps.counts.read(rate);
     this.#expiredWaits = expired;
     this.#childOutcomes = arrived;
   }

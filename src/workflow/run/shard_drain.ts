@@ -8,8 +8,9 @@
  * | has started no step              | keeps its slots              | is postponed, and releases its slots         |
  * | is between two steps             | keeps its slots              | is interrupted                               |
  *
- * A _postponed_ job has no timeout, and requests admission again after the drain, here or on the next owner. If a
- * postponed job releases its slots, it has none until then. An _interrupted_ job releases only its `concurrency` slot,
+ * A _postponed_ job has no timeout. A closing process lends it to another worker if it can. Otherwise it requests
+ * admission again after the drain, here or on the next owner, and has no slots until then if it has released them.
+ * An _interrupted_ job releases only its `concurrency` slot,
  * and gets the next free one when it can continue, because its timeout is running.
  *
  * @module
@@ -27,6 +28,8 @@ export interface ShardDrainActions {
   /** Reloads the parked workflows that may hold a queue slot. */
   wakeParked(): void;
   postpone(key: string): void;
+  /** Called when a postponed job begins to wait for the end of the drain. */
+  deferred(): void;
   releaseSlots(key: string): void;
   /** Lets a postponed job request admission from its queue again. */
   resume(key: string): void;
@@ -45,6 +48,8 @@ export class ShardDrain {
   /** The number of consecutive checks that found the shard draining. */
   #drainingCheckCount = 0;
   #timer: ClockTimer | undefined;
+  /** Whether postponed jobs keep their slots until the next check, for a borrower. It ends once one has found none. */
+  #expectsLoans = true;
   #isMoving = false;
   #isClosed = false;
 
@@ -52,6 +57,10 @@ export class ShardDrain {
     this.#host = host;
     this.#actions = actions;
     this.watch();
+  }
+
+  get postponed(): string[] {
+    return [...this.#postponed];
   }
 
   get isLong(): boolean {
@@ -91,8 +100,16 @@ export class ShardDrain {
     if (!this.#isDraining && !this.isLong) return false;
     this.#postponed.add(key);
     this.#postponedWithSlots.add(key);
-    this.#freeSlots();
+    if (this.#isDraining) this.#actions.deferred();
+    if (!this.#isDraining || !this.#expectsLoans) this.#freeSlots();
     return true;
+  }
+
+  /** Notes that a postponed job is being lent. */
+  forget(key: string): void {
+    this.#postponed.delete(key);
+    this.#postponedWithSlots.delete(key);
+    this.#expectsLoans = true;
   }
 
   close(): void {
@@ -120,6 +137,7 @@ export class ShardDrain {
 
   #freeSlots(): void {
     if (!this.freesSlots) return;
+    if (this.#postponedWithSlots.size > 0) this.#expectsLoans = false;
     for (const key of this.#postponedWithSlots) this.#actions.releaseSlots(key);
     this.#postponedWithSlots.clear();
   }

@@ -41,9 +41,9 @@ export class WorkSlots {
     if (job !== undefined && compareVersions(change, job) >= 0) this.#granted.delete(change.key);
   }
 
-  /** Tells the dispatcher that a job is idle, with a version between that of its row and the next. */
+  /** Tells the dispatcher that a job is idle, before its row says so. */
   free(key: string): void {
     const job = this.#granted.get(key);
-    if (this.#granted.delete(key)) this.#report({ ...job!, state: "idle", version: job!.version + 0.5 });
+    if (this.#granted.delete(key)) this.#report({ ...job!, state: "idle", isEarly: true });
   }
 }

@@ -34,7 +34,7 @@ export class StepPermits implements PermitUse {
   changedAt: number = Number.NEGATIVE_INFINITY;
   /** Holds the permits, and queues all waiters except prioritized retries. */
   readonly #semaphore: Semaphore;
-  #maxSteps: number;
+  readonly #maxSteps: number;
   readonly #process: WorkflowProcess;
   #onWait: (() => void) | undefined;
   /**
@@ -56,12 +56,6 @@ export class StepPermits implements PermitUse {
     // The free capacity is sent to other nodes as JSON, which cannot represent `Infinity`.
     this.#maxSteps = Math.min(Math.floor(maxSteps), Number.MAX_SAFE_INTEGER);
     this.#process = process;
-  }
-
-  /** Changes `maxSteps`. Running attempts keep their permits. */
-  resize(maxSteps: number): void {
-    this.#maxSteps = maxSteps;
-    this.#semaphore.permits = maxSteps;
   }
 
   get room(): number {

@@ -28,7 +28,9 @@ for (const [how, options] of [["alone", {}], ["with a queue", { queue: { concurr
     const next = sim.keysOn("a", "next")[1]!;
     await sim.begin([next], { ms: 100 });
     await sim.finish([next], 200);
-    assertEquals([sim.attempts.map(({ host }) => host), sim.loans, log.records], [["a", "b", "a"], 1, []]);
+    // The job of a queue is lent without its shard.
+    const loans = "queue" in options ? 0 : 1;
+    assertEquals([sim.attempts.map(({ host }) => host), sim.loans, log.records], [["a", "b", "a"], loans, []]);
   });
 
   Deno.test(`a worker with a higher maxSteps takes its share ${how}, and a job's steps stay on one worker`, async () => {

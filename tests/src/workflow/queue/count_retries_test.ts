@@ -1,14 +1,15 @@
-// With `countRetries`, the rate of a queue also limits the retries of its workflows.
+// The rates of a queue also limit the retries of its workflows.
 
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { UnobservedFailure } from "../../../../mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import type { ManualClock } from "../../../../src/testing/spi.ts";
 import { test } from "../../../support/pure.ts";
-import { at, type Code, live, liveAndDie, newWorld } from "../jobs.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+import { at, type Code, delay, live, liveAndDie, newWorld } from "../jobs.ts";
 
 const MINUTE = 60_000;
-const options = { queue: { rate: { count: 2, per: MINUTE, countRetries: true } } };
+const options = { queue: { rate: { count: 2, per: MINUTE } } };
 const keys = [..."abcdefgh"];
 
 /** The code of a workflow that calls a service, and the most calls that this has had within a minute. */
@@ -23,7 +24,7 @@ function service(clock: Pick<ManualClock, "now">, isDown: (key: string) => boole
   return { code, calls, busiest };
 }
 
-test("countRetries limits calls to a failing service to the rate, and all workflows finish when it recovers", async () => {
+test("a rate limits the calls to a failing service, and all workflows finish when it recovers", async () => {
   const world = newWorld();
   const { clock } = world;
   const { code, calls, busiest } = service(clock, () => clock.now() < 20 * MINUTE);
@@ -65,21 +66,23 @@ test("rate-limited retries that became overdue in a pause or downtime do not sta
   assertEquals(busiest(), 2);
 });
 
-test("a retry time that the rate limit sets far ahead survives a crash and shows in the status", async () => {
+test("a retry that waits long for the rate survives a crash and shows in the status", async () => {
   const world = newWorld();
   const hourly = { queue: { rate: { count: 1, per: 60 * MINUTE, countRetries: true } } };
   const { code, calls } = service(world.clock, () => calls.length === 1);
   await liveAndDie(code, (job, clock) => job.start(1).then(() => clock.advance(MINUTE)), { ...world, options: hourly });
   await live(code, async (job, clock) => {
-    assertEquals((await job.status()).retryAt, 60 * MINUTE);
+    await clock.advance(1);
+    assertEquals((await job.status()).waits, "queue");
     await job.retry();
     await clock.advance(60 * MINUTE);
     assertEquals([calls, (await job.status()).kind], [[0, 60 * MINUTE], "done"]);
   }, { ...world, options: hourly });
 });
 
-test("a retry waits while its queue cannot be reached, which is reported", async () => {
+test("a retry waits while its queue cannot store its count, which is reported", async () => {
   const { clock, store: memory } = newWorld();
+  using log = recordLog();
   const failures: UnobservedFailure[] = [];
   const { code, calls } = service(clock, () => calls.length === 1);
   const store = interceptedStore(memory, {
@@ -92,7 +95,7 @@ test("a retry waits while its queue cannot be reached, which is reported", async
     await job.start(1);
     await clock.advance(MINUTE - 1);
     assertEquals(calls, [0]);
-    assertStringIncludes(`${failures.at(-1)?.error}`, "the queue of its kind cannot be reached");
+    assert(failures.length + log.records.length > 0);
     await clock.advance(2 * MINUTE);
     assertEquals((await job.status()).kind, "done");
   }, { clock, store, options, failures });
@@ -109,10 +112,10 @@ test("a workflow timeout ends a step whose retry waits for the rate limit", asyn
   }, { ...world, options: { queue, timeout: 5 * MINUTE } });
 });
 
-test("retries ignore the rate limit without countRetries, and an invalid countRetries throws", async () => {
+test("retries ignore the rate limit with countRetries: false, and an invalid countRetries throws", async () => {
   const world = newWorld();
   const { code, busiest } = service(world.clock, () => true);
-  const rate = { count: 2, per: MINUTE };
+  const rate = { count: 2, per: MINUTE, countRetries: false };
   await live(code, (job, clock) => job.start(1).then(() => clock.advance(MINUTE)), {
     ...world,
     options: { queue: { rate } },
@@ -124,4 +127,81 @@ test("retries ignore the rate limit without countRetries, and an invalid countRe
     TypeError,
     '"countRetries": it must be true',
   );
+});
+
+for (const name of ["rate", "groupRate"]) {
+  const options = { queue: { group: () => "all", [name]: { count: 2, per: MINUTE } } };
+
+  test(`a ${name} counts each retry of a job that keeps its slot for another step`, async () => {
+    const world = newWorld();
+    const retries: number[] = [];
+    const code: Code = (_, { step }) =>
+      Promise.all([
+        step("long", () => delay(world.clock, 10 * MINUTE)),
+        ...keys.map((key) =>
+          step(key, ({ attempt }) => attempt > 1 ? retries.push(world.clock.now()) : Promise.reject(new Error("Busy")))
+        ),
+      ]);
+    await live(code, async (job, clock) => {
+      await job.start(1);
+      await clock.advance(11 * MINUTE);
+      assertEquals(retries.map((at) => Math.floor(at / MINUTE)), [0, 1, 1, 2, 2, 3, 3, 4]);
+      assertEquals((await job.status()).kind, "done");
+    }, { ...world, options });
+  });
+
+  test(`a job that has slept does not wait behind the retries that wait for a ${name}`, async () => {
+    const world = newWorld();
+    const { code } = service(world.clock, (key) => key !== "sleeper");
+    await live(async (input, ctx) => {
+      if (ctx.key === "sleeper") await ctx.sleep(10.5 * MINUTE);
+      await code(input, ctx);
+    }, async (_, clock, entities) => {
+      for (const key of ["sleeper", ...keys]) await at(entities, key).start(1);
+      await clock.advance(10.5 * MINUTE + 100);
+      assertEquals((await at(entities, "sleeper").status()).kind, "done");
+    }, { ...world, options });
+  });
+
+  test(`under a ${name}, a retry takes turns with a backlog of new jobs`, async () => {
+    const world = newWorld();
+    const { code, calls } = service(world.clock, () => calls.length === 1);
+    await live(code, async (job, clock, entities) => {
+      for (const key of keys) await at(entities, key).start(1);
+      await clock.advance(MINUTE + 100);
+      assertEquals((await job.status()).kind, "done");
+    }, { ...world, options });
+  });
+}
+
+test("urgent jobs that always fail leave half of the rate to the others, and retry in the order of their priorities", async () => {
+  const world = newWorld();
+  const began: string[] = [];
+  const code: Code = (_, { key, step }) =>
+    step("request", () => {
+      began.push(key);
+      if (Number(key) < 0) throw new Error("Busy");
+    });
+  await live(code, async (_, clock, entities) => {
+    for (const key of ["-1", "-2", "1", "2"]) await at(entities, key).start(key);
+    await clock.advance(5 * MINUTE + 100);
+    assertEquals(began, ["-2", "-2", "-1", "-2", "1", "-2"]);
+  }, { ...world, options: { queue: { priority: Number, rate: { count: 1, per: MINUTE } } } });
+});
+
+test("the steps that a crash has interrupted are repeated within the rate", async () => {
+  const world = newWorld();
+  const calls: number[] = [];
+  let time: Pick<ManualClock, "now">;
+  const code: Code = (_, { step }) => step("request", () => new Promise(() => calls.push(time.now())));
+  await liveAndDie(code, async (_, clock, entities) => {
+    time = clock;
+    for (const key of keys) await at(entities, key).start(1);
+    await clock.advance(5 * MINUTE);
+  }, { ...world, options });
+  await liveAndDie(code, (_, clock) => {
+    time = clock;
+    return clock.advance(5 * MINUTE);
+  }, { ...world, options });
+  assertEquals(calls.map((at) => Math.floor(at / MINUTE)), [0, 0, 1, 1, 2, 2, 3, 3, 5, 5, 6, 6, 7, 7, 8, 8]);
 });

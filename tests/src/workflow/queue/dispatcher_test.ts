@@ -99,8 +99,9 @@ test("a lost report leads to an audit although the shard of an earlier report ha
     await delay(clock, 100);
     if (audits.push(needsAudit) === 2) throw new Error("The report is lost");
   };
-  const [moved, kept] = [0, 1].map(() => ({ clock, routes: { operate }, isOpen: true }));
-  const reporter = new JobReporter("job", { busy: "wait" });
+  const [moved, kept] = [0, 1].map(() => ({ clock, routes: { operate }, isOpen: true, nodes: { self: "a" } }));
+  const capacity = { maxSteps: 1, runningSteps: 0, idleAttempts: 0, isClosing: false };
+  const reporter = new JobReporter("job", { busy: "wait" }, () => capacity);
   reporter.add(moved as unknown as Shard, { key: "a" } as JobChange);
   await clock.advance(50);
   moved!.isOpen = false;

@@ -6,7 +6,6 @@ import { QUEUE_POSITION_REUSES_MAX, STEPS_MAX } from "../../../../src/workflow/l
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { killEverywhere } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
-import { recordLog } from "../../../support/recorded_log.ts";
 import { at, type Code, delay, hang, Jobs, live, liveAndDie, newWorld } from "../jobs.ts";
 import { alarmOf } from "../stories.ts";
 
@@ -98,12 +97,12 @@ test("a retried job goes to the back of the queue, and a job that has slept keep
 test("jobs that re-enter the queue after a retry or sleep obey priorities and group round-robin", async () => {
   const group = (key: unknown) => `${key}`[0]!;
   assertEquals(await orderOf("retry", ["4", "2"], ["3", "1"], { priority: Number }), "1 2 3 4");
-  assertEquals(await orderOf("sleep", ["a1", "a2", "a3"], ["b1", "b2"], { group }), "b1 a1 b2 a2 a3");
+  assertEquals(await orderOf("sleep", ["a1", "a2", "a3"], ["b1", "b2"], { group }), "a1 b1 a2 b2 a3");
   assertEquals(await orderOf("sleep", ["a1", "a2", "b1", "b2"], [], { group }), "a1 b1 a2 b2");
 });
 
-test("the rate limit does not delay a retried job unless countRetries is set", async () => {
-  for (const countRetries of [false, true]) {
+test("the rate limit delays a retried job unless countRetries is false", async () => {
+  for (const countRetries of [false, true, undefined]) {
     await live(
       (_, { step }) => step("s", ({ attempt }) => attempt > 1 ? hang() : fail()),
       async (_, clock, entities) => {
@@ -111,7 +110,7 @@ test("the rate limit does not delay a retried job unless countRetries is set", a
         await clock.advance(5_000);
         assertEquals(
           await countsOf(entities),
-          countRetries ? "0 running, 0 idle, 2 waiting" : "1 running, 0 idle, 1 waiting",
+          countRetries === false ? "1 running, 0 idle, 1 waiting" : "0 running, 0 idle, 2 waiting",
         );
       },
       queued({ concurrency: 2, rate: { count: 1, per: HOUR, countRetries } }),
@@ -208,25 +207,13 @@ test("a closing process does not keep admitting jobs from the queue's backlog", 
   assertLess(begun, 4);
 });
 
-test("the default of maxSteps rises with the concurrency", async () => {
+test("the default of maxSteps does not limit a queue", async () => {
   let begun = 0;
   await live((_, { step }) => step("s", () => (begun++, hang())), async (_, clock, entities) => {
     await start(entities, ...keysUpTo(STEPS_MAX + 2));
     await clock.advance(100);
   }, queued({ concurrency: STEPS_MAX + 1 }));
   assertEquals(begun, STEPS_MAX + 1);
-});
-
-test("a queue without a limit warns once when admitted jobs pile up behind maxSteps", async () => {
-  const cases = [[{}, 1, 1], [{}, 3, 0], [{ concurrency: 3 }, 1, 0], [{ limit: 3 }, 1, 0], [undefined, 1, 0]] as const;
-  for (const [queue, maxSteps, warnings] of cases) {
-    using log = recordLog();
-    await live((_, { step }) => step("s", hang), async (_, clock, entities) => {
-      await start(entities, "a", "b", "c");
-      await clock.advance(100);
-    }, { options: { queue, maxSteps } });
-    assertEquals(log.records.filter(({ message }) => message.includes("set queue.concurrency")).length, warnings);
-  }
 });
 
 test("an invalid concurrency is refused", () =>

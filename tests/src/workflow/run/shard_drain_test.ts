@@ -61,6 +61,11 @@ class Fleet extends Nodes {
     for (const key of keys) await this.run(on.at(Jobs, key).start({ stepsMs, tenant: tenant ?? key }));
   }
 
+  /** Lets no replica borrow a job, as if all were full. */
+  refuseLoans(): void {
+    this.network.intercept = ({ type }) => type === "loan" ? { kind: "reply" } : undefined;
+  }
+
   /** Starts the replica that stays, and closes the other one beside it. */
   async replace(old: Entities): Promise<Entities> {
     const next = await this.replica("next");
@@ -83,8 +88,23 @@ class Fleet extends Nodes {
 }
 
 for (const queue of [{ concurrency: 3 }, { limit: 3 }, { groupLimit: 3 }, { concurrency: 3, limit: 4 }]) {
-  Deno.test(`jobs that a closing replica will not begin hold no slot of ${Object.keys(queue)}, and do not time out`, async () => {
+  Deno.test(`a closing replica lends the jobs that it will not begin, within their ${Object.keys(queue)}`, async () => {
     await using fleet = new Fleet({ queue, timeout: 5_000 });
+    const old = await fleet.replica("old");
+    await fleet.add(old, [LONG], [20_000]);
+    const next = await fleet.replace(old);
+    const keys = NEAR.slice(0, 10);
+    await fleet.add(next, keys, [20, 20]);
+    await fleet.clock.advance(500);
+    assertEquals(fleet.began.toSorted(), [LONG, ...keys, ...keys].sort());
+    await fleet.clock.advance(20_000);
+    await fleet.assertDone(next, keys);
+    assertEquals({ most: fleet.most, steps: fleet.began.length }, { most: 3, steps: 21 });
+  });
+
+  Deno.test(`jobs that a closing replica cannot lend hold no slot of ${Object.keys(queue)}, and do not time out`, async () => {
+    await using fleet = new Fleet({ queue, timeout: 5_000 });
+    fleet.refuseLoans();
     const old = await fleet.replica("old");
     await fleet.add(old, [LONG], [20_000]);
     const next = await fleet.replace(old);
@@ -101,6 +121,7 @@ for (const queue of [{ concurrency: 3 }, { limit: 3 }, { groupLimit: 3 }, { conc
 
   Deno.test(`on a closing replica, jobs that wait for maxSteps release their ${Object.keys(queue)} slots`, async () => {
     await using fleet = new Fleet({ queue, timeout: 5_000, maxSteps: 1 });
+    fleet.refuseLoans();
     using _parking = "limit" in queue ? parkAll() : undefined;
     const old = await fleet.replica("old");
     await fleet.add(old, [LONG], [20_000]);
@@ -120,6 +141,7 @@ for (const queue of [{ concurrency: 3 }, { limit: 3 }, { groupLimit: 3 }, { conc
 
 Deno.test("jobs under groupLimit: 1 keep their order while a replica closes, and other groups continue", async () => {
   await using fleet = new Fleet({ queue: { limit: 2, group, groupLimit: 1 } });
+  fleet.refuseLoans();
   const old = await fleet.replica("old");
   await fleet.add(old, [LONG], [20_000]);
   const next = await fleet.replace(old);
@@ -131,6 +153,7 @@ Deno.test("jobs under groupLimit: 1 keep their order while a replica closes, and
 
 Deno.test("a job on a draining shard keeps its slot under limit: 1, so that no later job overtakes it", async () => {
   await using fleet = new Fleet({ queue: { limit: 1 } });
+  fleet.refuseLoans();
   const old = await fleet.replica("old");
   await fleet.add(old, [LONG], [20_000]);
   await fleet.run(old.limitQueue(Jobs, { limit: 2 }));
@@ -184,7 +207,7 @@ Deno.test("jobs keep their slots through a quick handover", async () => {
   assertEquals(fleet.began.slice(3).sort(), [LONG, NEAR[0], NEAR[2]].sort());
 });
 
-Deno.test("the only replica keeps its jobs' queue slots while it closes, until another replica joins", async () => {
+Deno.test("the only replica admits no jobs while it closes, until another replica joins", async () => {
   await using fleet = new Fleet({ queue: { concurrency: 3 }, timeout: 5_000 });
   const old = await fleet.replica("old");
   const client = await fleet.start("client", () => {});
@@ -194,10 +217,10 @@ Deno.test("the only replica keeps its jobs' queue slots while it closes, until a
   const keys = [...NEAR.slice(0, 5), ...FAR.slice(0, 20)];
   await fleet.add(client, keys, [20]);
   await fleet.clock.advance(10_000);
-  assertEquals((await fleet.run(client.queue(Jobs))).running, 3);
+  assertEquals((await fleet.run(client.queue(Jobs))).running, 1);
   const next = await fleet.replica("next");
   await fleet.clock.advance(3_000);
-  assertEquals(fleet.began.length, 21);
+  assertEquals(fleet.began.length, 26);
   await fleet.clock.advance(20_000);
   await fleet.assertDone(next, keys);
 });

@@ -40,7 +40,6 @@ const STATES = {
 const OCCURRENCES = {
   mayStart: { type: "mayStart", attempt, isLast: false },
   clearedLast: { type: "mayStart", attempt, isLast: true },
-  deferred: { type: "deferred", retryAt, now },
   attemptEnded: { type: "attemptEnded" },
   gotOutcome: { type: "gotOutcome", outcome },
   brokeRule: { type: "brokeRule", error },
@@ -62,7 +61,7 @@ type Name = keyof typeof STATES;
 type Row = Partial<Record<keyof typeof OCCURRENCES, Name>>;
 
 const LIVE: Row = { giveUp: "giving up", settle: "ended", stop: "stopped" };
-const QUEUED: Row = { ...LIVE, mayStart: "running", clearedLast: "running, last", deferred: "dozing" };
+const QUEUED: Row = { ...LIVE, mayStart: "running", clearedLast: "running, last" };
 const FLUSHING: Row = { ...LIVE, gotOutcome: "ending", brokeRule: "held" };
 const BACKING_OFF: Row = { ...LIVE, giveUp: "abandoned", endRetries: "abandoned" };
 const ENDING: Row = { abortedAttemptsEnded: "given up", returnedLate: "ended", stop: "stopped" };
