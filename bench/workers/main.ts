@@ -56,13 +56,13 @@ async function measure(workers: number, jobMs: number): Promise<number[]> {
   await fleet.waitForLines(workers);
   await delay(BALANCING_MS);
 
-  async function runBatch({ kind, groupSize = Infinity }: Setup, count: number, ms: number): Promise<number> {
+  async function runBatch({ kind }: Setup, count: number, ms: number): Promise<number> {
     const Jobs = workflow<number, void>(kind);
     const since = performance.now();
     const keys = Array.from({ length: count }, () => crypto.randomUUID());
     // With an idempotency key, a start is retried if a worker that lacks CPU time loses its connection.
     const start = (key: string) => entities.at(Jobs, key, { idempotencyKey: key }).start(ms, { timeout: TIMEOUT_MS });
-    while (keys.length > 0) await Promise.all(keys.splice(0, groupSize).map(start));
+    await Promise.all(keys.map(start));
     await fleet.waitForLines(count);
     return count * 1_000 / (performance.now() - since);
   }

@@ -11,21 +11,16 @@ export const STEPS_PER_WORKER = 2;
 export interface Setup {
   readonly name: string;
   readonly kind: string;
-  readonly options: { readonly maxSteps?: number; readonly queue?: { readonly concurrency: number } };
-  /** How many jobs are started together. By default, the whole batch is. */
-  readonly groupSize?: number;
+  readonly options: { readonly maxSteps?: number; readonly queue?: { readonly concurrency?: number } };
 }
 
 /** Returns the setups for a fleet of this size. Each allows the same number of concurrent jobs. */
 export function setupsFor(workers: number): Setup[] {
   const maxSteps = STEPS_PER_WORKER;
   const sum = workers * maxSteps;
-  const narrow = { maxSteps, queue: { concurrency: 1.5 * sum } };
   return [
     { name: "maxSteps alone", kind: "steps", options: { maxSteps } },
     { name: "concurrency alone", kind: "queue", options: { queue: { concurrency: sum } } },
-    { name: "both, 1.5 times the sum", kind: "narrow", options: narrow },
-    { name: "the same, started in groups", kind: "grouped", options: narrow, groupSize: narrow.queue.concurrency },
-    { name: "both, 8 times the sum", kind: "wide", options: { maxSteps, queue: { concurrency: 8 * sum } } },
+    { name: "maxSteps and a queue", kind: "both", options: { maxSteps, queue: {} } },
   ];
 }

@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { ClockTimer } from "../../base/clock.ts";
 import { queueInRootContext } from "../../base/platform/root_context.ts";
 import { scheduleInBackground } from "../../base/waiting/background_timer.ts";
 import { DELIVERY_TIMEOUT_MS } from "../../durable/limits.ts";
@@ -21,10 +22,10 @@ export class JobReporter {
   #needsAudit = false;
   #isDue = false;
   #isSending = false;
-  #willRepeat = false;
   #hasFailed = false;
-  /** The shard that has reported last. Once it has closed, its next owner asks for an audit of all earlier changes. */
-  #latestShard!: Shard;
+  /** The kind's open shards. Once one has closed, its next owner asks for an audit of all earlier changes. */
+  readonly #shards: Set<Shard> = new Set();
+  #repeatTimer: ClockTimer | undefined;
 
   constructor(kind: string, limits: Limits | undefined, capacity: () => WorkerCapacity) {
     this.#kind = kind;
@@ -39,14 +40,21 @@ export class JobReporter {
     this.send(shard);
   }
 
-  askForAudit(shard: Shard): void {
+  /** Asks for an audit, because the shard's previous owner may have died before it reported its last commits. */
+  opened(shard: Shard): void {
+    this.#shards.add(shard);
+    if (this.#limits === undefined) return;
     this.#needsAudit = true;
     this.send(shard);
   }
 
+  closed(shard: Shard): void {
+    this.#shards.delete(shard);
+    if (this.#shards.size === 0) this.#repeatTimer = void this.#repeatTimer?.cancel();
+  }
+
   /** Sends a report soon. Each has the capacity of this process. */
   send(shard: Shard): void {
-    this.#latestShard = shard;
     this.#isDue = true;
     if (this.#isSending) return;
     this.#isSending = true;
@@ -58,8 +66,9 @@ export class JobReporter {
     // Jobs can outlive the option `queue`.
     if (this.#limits === undefined && isOpen) builtIns.found(QUEUE_KIND);
     while (this.#isDue) {
-      const news = { changes: this.#changes, needsAudit: this.#needsAudit, capacity: this.#capacity() };
-      const report: JobReport = { name: "queue.report", node: nodes.self, limits: this.#limits, ...news };
+      const news = { changes: this.#changes, needsAudit: this.#needsAudit };
+      const worker = { node: nodes.self, ...this.#capacity() };
+      const report: JobReport = { name: "queue.report", limits: this.#limits, worker, ...news };
       this.#changes = [];
       this.#needsAudit = this.#isDue = false;
       try {
@@ -77,15 +86,14 @@ export class JobReporter {
    * the capacity, which a dispatcher that has moved does not know.
    */
   #repeatLater(): void {
-    const { isOpen, isShared, clock } = this.#latestShard;
-    if (this.#willRepeat || !isOpen || !(this.#hasFailed || isShared)) return;
-    this.#willRepeat = true;
-    scheduleInBackground(clock, QUEUE_AUDIT.everyMs, () => {
-      const hasFailed = this.#hasFailed;
-      this.#willRepeat = this.#hasFailed = false;
+    const [shard] = this.#shards;
+    if (shard === undefined || !(this.#hasFailed || shard.isShared)) return;
+    this.#repeatTimer ??= scheduleInBackground(shard.clock, QUEUE_AUDIT.everyMs, () => {
       const { runningSteps, idleAttempts } = this.#capacity();
-      if (hasFailed && this.#latestShard.isOpen) this.askForAudit(this.#latestShard);
-      else if (runningSteps + idleAttempts > 0) this.send(this.#latestShard);
+      this.#needsAudit ||= this.#hasFailed;
+      this.#hasFailed = false;
+      this.#repeatTimer = undefined;
+      if (this.#needsAudit || runningSteps + idleAttempts > 0) this.send(this.#shards.values().next().value!);
     });
   }
 }

@@ -93,9 +93,7 @@ export interface JobReport {
   readonly limits: Limits | undefined;
   /** Whether earlier changes may have gone unreported. */
   readonly needsAudit: boolean;
-  /** The node of the process. */
-  readonly node: string;
-  readonly capacity: WorkerCapacity;
+  readonly worker?: WorkerCapacity & { readonly node: string };
 }
 
 /** A request to the shard that has a queue's actor. */
@@ -124,7 +122,7 @@ export interface DecisionReply {
 export interface Grant extends Decision {
   readonly type: "grant";
   /** When the dispatcher decided, as Unix time in milliseconds. */
-  readonly at: number;
+  readonly at?: number;
   /** Set if a rate applies to the job. */
   readonly rate: GrantedRate | undefined;
 }

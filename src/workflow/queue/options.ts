@@ -38,14 +38,15 @@ export interface QueueOptions<I> {
    * it can receive messages and be cancelled, and its `timeout` keeps running.
    *
    * - A retry goes to the back of the queue. After any other wait, a workflow returns to its original position, up to
-   *   ten times.
+   *   ten times, unless its group has more than its share.
+   * - A queue admits no more workflows than the `maxSteps` of its workers add up to, whatever this option says.
    * - A workflow counts once, however many steps it runs at a time.
    * - A running step always counts. So wait for a workflow of the same kind with `call`, and not inside a step.
-   * - `limit` and `groupLimit` still count from the admission to the end. Rate limits do not count a workflow that
-   *   queues again, except as `countRetries` says.
+   * - `limit` and `groupLimit` still count from the admission to the end. Rate limits count a workflow that queues
+   *   again only for a retry.
    * - If you add the option to a queue, the workflows that are working continue until they next wait.
    *
-   * @default {Infinity}
+   * @default {1,000 for each worker, or its `maxSteps`}
    */
   readonly concurrency?: number | undefined;
   /**
@@ -65,13 +66,12 @@ export interface QueueOptions<I> {
    */
   readonly limit?: number | undefined;
   /**
-   * A rate limit: at most `count` workflows begin within any `per` milliseconds. They may all begin in one burst. A
-   * workflow that could not begin at its admission, because no process hosted its kind, it was paused, or its code
-   * failed at once, goes to the front of the queue and waits for the rate again.
+   * A rate limit: at most `count` workflows and retries begin within any `per` milliseconds. They may all begin in one
+   * burst. One that has not begun within about a second of its count, as on a frozen replica, is counted again.
    *
-   * With `countRetries`, each retry of a step or an undo counts too, and waits for the rate after its backoff. If that
-   * takes more than a minute, `status().retryAt` says until when. Retries and new workflows take turns. The first
-   * attempt of a step is not counted, even if a crash repeats it, so give such a kind one step.
+   * A retry of a step or an undo waits in the queue after its backoff, and so does a step that a crash has interrupted.
+   * Retries and new workflows take turns. `countRetries: false` exempts retries from this rate and from `groupRate`.
+   * The first attempts of later steps are not counted, so give such a kind one step.
    *
    * @default {no limit}
    */
@@ -79,8 +79,9 @@ export interface QueueOptions<I> {
     | { readonly count: number; readonly per: number; readonly countRetries?: boolean | undefined }
     | undefined;
   /**
-   * A function that returns a workflow's group, such as its tenant, so that the groups take turns. They do so among
-   * equal priorities, and within a group the earliest start goes first.
+   * A function that returns a workflow's group, such as its tenant, so that the groups get equal shares. Among equal
+   * priorities, a free slot goes to the group with the fewest working workflows, and otherwise the groups take turns.
+   * Within a group, the earliest start goes first.
    *
    * @default {one group for all}
    */
@@ -103,10 +104,9 @@ export interface QueueOptions<I> {
    */
   readonly groupLimit?: number | undefined;
   /**
-   * A rate limit per group: at most `count` of a group's workflows begin within any `per` milliseconds. It requires
-   * `group`. Throttled workflows occupy no slot, so they delay no other group. Descendants that borrow a slot wait for
-   * it too. Retries of steps are not counted. A workflow that could not begin at its admission, as described for
-   * `rate`, returns to the queue.
+   * A rate limit per group: at most `count` of a group's workflows and retries begin within any `per` milliseconds. It
+   * requires `group`, and counts as `rate` does. Throttled workflows occupy no slot of `concurrency`, so they delay no
+   * other group. Descendants that borrow a slot wait for it too.
    *
    * @default {no limit}
    */
@@ -151,7 +151,7 @@ export interface QueueOverrides {
   readonly groupRate?: { readonly count: number; readonly per: number };
 }
 
-/** The cluster-wide status of a queue, from {@linkcode Entities.queue}. */
+/** The cluster-wide status of a queue, from {@linkcode Entities.queue}. With `group`, it counts only that group. */
 export interface QueueStatus {
   /** The current {@linkcode QueueOptions.concurrency}, if any. `running` then counts only active workflows. */
   readonly concurrency?: number;

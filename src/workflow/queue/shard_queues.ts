@@ -53,6 +53,7 @@ export class ShardQueues {
       if (status === undefined) this.#statusReaders.delete(kind);
       return status;
     }
+    if (operation.name !== "queue.report") throw new TypeError(`The queue of "${kind}" does not know the operation`);
     // A closing shard has no dispatcher. That of its next owner reads all changes from the store.
     return this.dispatcherOf(kind)?.report(operation);
   }

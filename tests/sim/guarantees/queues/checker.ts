@@ -11,7 +11,7 @@ import { Replicas, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/r
 import type { Run } from "../world/run.ts";
 import { STORE_EPOCH } from "../world/setup.ts";
 import { REPLICAS_FAULTS } from "../world/weather.ts";
-import { Judge, type Law, LAWS, type Span } from "./laws.ts";
+import { type Beginning, Judge, type Law, LAWS, type Span } from "./laws.ts";
 import { type Burst, type Change, draw, GROUPS, type Job, type Setup, type Step } from "./plan.ts";
 import { Settings } from "./settings.ts";
 
@@ -36,8 +36,8 @@ const Jobs: Workflow<Job, number[]> = workflow<Job, number[]>("job");
 
 const WAIT_MS = 1_500;
 const PATIENT = { timeout: 120_000 };
-/** Longer than the timeout of a delivery and the longest backoff after it, plus the work of all jobs. */
-const DRAIN_MS_MAX = 200_000;
+/** Longer than the timeout of a delivery and the longest backoff after it, plus all attempts at the lowest rate. */
+const DRAIN_MS_MAX = 600_000;
 
 class Scene {
   readonly #setup: Setup;
@@ -46,6 +46,7 @@ class Scene {
   readonly #settings: Settings;
   readonly #starts: Map<string, Pick<Span, "group" | "startedAt">> = new Map();
   readonly #attempts: Span[] = [];
+  readonly #beginnings: Beginning[] = [];
 
   constructor(plan: Plan<Setup, Step>, history: History) {
     this.#setup = plan.setup;
@@ -70,24 +71,35 @@ class Scene {
   }
 
   #host(entities: Entities, run: Run): void {
-    const { hosted, idleTimeout } = this.#setup;
+    const { hosted, idleTimeout, maxSteps } = this.#setup;
     entities.host(Jobs, async ({ steps, workMs, waitsFor }, { key, step, sleep }) => {
       const attempts: number[] = [];
       for (let index = 0; index < steps; index++) {
         const wait = index > 0 ? waitsFor : undefined;
         if (wait === "sleep") await sleep(WAIT_MS);
         const result = await step("work", ({ attempt }) => {
+          this.#begin(key, index, attempt);
           if (wait === "retry" && attempt === 1) throw new Error("The first attempt fails");
           return this.#work(run, key, workMs);
         }, { backoff: () => WAIT_MS, tries: Infinity });
         attempts.push(result);
       }
       return attempts;
-    }, { idleTimeout, queue: { ...hosted, group: ({ group }) => group } });
+    }, { idleTimeout, ...maxSteps && { maxSteps }, queue: { ...hosted, group: ({ group }) => group } });
   }
 
-  async #work(run: Run, key: string, ms: number): Promise<number> {
+  #begin(key: string, step: number, attempt: number): void {
+    const isRepeat = this.#beginnings.some((one) => one.key === key && one.step === step && one.attempt === attempt);
+    this.#history.note(key, `begins attempt ${attempt} of step ${step}`);
+    this.#beginnings.push({ key, ...this.#starts.get(key)!, began: this.#replicas.now, step, attempt, isRepeat });
+  }
+
+  async #work(run: Run, key: string, workMs: number): Promise<number> {
     const began = this.#replicas.now;
+    const { outage } = this.#setup;
+    const isDown = outage !== undefined && outage.from <= began && began < outage.to;
+    if (isDown && outage.how === "fails") throw new Error("The service is down");
+    const ms = isDown ? outage.to - began + workMs : workMs;
     this.#history.note(key, `works on ${run.name} for ${ms} ms`);
     await run.sleep(ms);
     return this.#attempts.push({ key, ...this.#starts.get(key)!, began, ended: this.#replicas.now }) - 1;
@@ -178,7 +190,9 @@ class Scene {
     const stored = await Promise.all(done.map(({ key }) => entities.at(Jobs, key).result(PATIENT)));
     const status = await entities.queue(Jobs, PATIENT);
     return (history) => {
-      new Judge(history, this.#replicas, this.#settings).checkWork(stored.flat().map((at) => this.#attempts[at]!));
+      const judge = new Judge(history, this.#replicas, this.#settings);
+      judge.checkWork(stored.flat().map((at) => this.#attempts[at]!));
+      judge.checkBeginnings(this.#beginnings);
       history.cover("a released queue drains");
       if (open.length + status.groups.length + status.running === 0 && status.overrides === undefined) return;
       history.violate("a released queue drains", `[${open}] have not ended: ${JSON.stringify(status)}`, ...open);

@@ -13,7 +13,7 @@ import type { Period, Settings } from "./settings.ts";
 
 export const LAWS = {
   "the limits in force hold": "No job is admitted beyond a group's override, the queue's override or the hosted limit.",
-  "the rates in force hold": "No period has more admissions than the rate that is in force for the queue or a group.",
+  "the rates in force hold": "In no period do more jobs and retries begin than the rates in force allow.",
   "a pause holds": "No job begins, retries or continues after a sleep while its group or its queue is paused.",
   "a paused group delays no other": "The jobs of the other groups end while a group stays paused.",
   "a change is stored": "The status shows what the latest calls have set, whatever has failed since.",
@@ -30,6 +30,14 @@ export interface Span {
   readonly startedAt: number;
   readonly began: number;
   readonly ended: number;
+}
+
+/** A call of a step's function, whatever became of it. */
+export interface Beginning extends Omit<Span, "ended"> {
+  readonly step: number;
+  readonly attempt: number;
+  /** Whether a process has begun the same attempt before, and has lost it. */
+  readonly isRepeat: boolean;
 }
 
 /** Without faults, a job begins to work within this time after the queue has admitted it. */
@@ -53,15 +61,20 @@ export class Judge {
       .map((own): Span => ({ ...own[0]!, ended: own.at(-1)!.ended }));
     this.#checkLimit("concurrency", undefined, steps);
     this.#checkLimit("limit", undefined, jobs);
-    this.#checkRate("rate", undefined, jobs);
     for (const [group, own] of Map.groupBy(jobs, ({ group }) => group)) {
       this.#checkLimit("groupLimit", group, own);
-      this.#checkRate("groupRate", group, own);
     }
     for (const [group, own] of Map.groupBy(steps, ({ group }) => group)) {
       this.#checkLimit("groupConcurrency", group, own);
     }
     for (const step of steps) this.#checkPauses(step);
+  }
+
+  /** Judges when attempts have begun. The rates count all but the first attempt of a later step. */
+  checkBeginnings(beginnings: readonly Beginning[]): void {
+    const counted = beginnings.filter(({ step, attempt, isRepeat }) => step === 0 || attempt > 1 || isRepeat);
+    this.#checkRate("rate", undefined, counted);
+    for (const [group, own] of Map.groupBy(counted, ({ group }) => group)) this.#checkRate("groupRate", group, own);
   }
 
   /** Compares a status that was read during `period` with the calls that were made before. */
@@ -97,8 +110,13 @@ export class Judge {
     }
   }
 
-  #checkRate(name: "rate" | "groupRate", group: string | undefined, jobs: readonly Span[]): void {
-    for (const from of jobs.map((job) => this.#earliestAdmission(job))) {
+  #checkRate(name: "rate" | "groupRate", group: string | undefined, all: readonly Beginning[]): void {
+    // A new rate reaches a working job only when it next waits, and a crash is no wait.
+    const jobs = all.filter(({ startedAt, began, isRepeat }) =>
+      (!isRepeat && this.#isQuietUntil(began)) ||
+      !this.#settings.inForce(name, group, { from: startedAt, to: began }).includes(undefined)
+    );
+    for (const from of jobs.map((job) => this.#earliestCount(job))) {
       for (const { began: to } of jobs.filter(({ began }) => began >= from)) {
         const period = { from, to };
         const rates = this.#settings.inForce(name, group, period);
@@ -107,7 +125,7 @@ export class Judge {
           new Set(this.#settings.inForce(name, scope, period).map((rate) => rate?.per));
         if (rates[0] === undefined || periods(group).size > 1 || periods(undefined).size > 1) continue;
         if (to - from >= rates[0].per - this.#replicas.skewMsAt(from) - this.#replicas.skewMsAt(to)) continue;
-        const keys = jobs.filter((job) => this.#earliestAdmission(job) >= from && job.began <= to).map(({ key }) =>
+        const keys = jobs.filter((job) => this.#earliestCount(job) >= from && job.began <= to).map(({ key }) =>
           key
         );
         const count = Math.max(...rates.map((rate) => rate!.count));
@@ -132,8 +150,16 @@ export class Judge {
 
   /** After a fault, any time can pass between an admission and the step that it allows. */
   #earliestAdmission({ startedAt, began }: Span): number {
-    const isQuiet = this.#replicas.fleet.troublesIn(0, began).every(isFirstStart);
-    return isQuiet ? Math.max(startedAt, began - ADMISSION_MS) : startedAt;
+    return this.#isQuietUntil(began) ? Math.max(startedAt, began - ADMISSION_MS) : startedAt;
+  }
+
+  /** An attempt begins soon after its count, whatever the faults. One that was overdue doubles that time. */
+  #earliestCount({ startedAt, began }: Beginning): number {
+    return Math.max(startedAt, began - (this.#isQuietUntil(began) ? 1 : 2) * ADMISSION_MS);
+  }
+
+  #isQuietUntil(time: number): boolean {
+    return this.#replicas.fleet.troublesIn(0, time).every(isFirstStart);
   }
 
   #isOverridden(name: LimitName, group: string | undefined, period: Period): boolean {

@@ -15,6 +15,9 @@ export type Limits = { readonly [Name in LimitName]?: QueueOverrides[Name] | nul
 
 export interface Setup extends ReplicasSetup {
   readonly hosted: QueueOverrides;
+  readonly maxSteps: number | undefined;
+  /** A period in which the service that the steps call replies to nothing, or refuses everything. */
+  readonly outage: { readonly how: "hangs" | "fails"; readonly from: number; readonly to: number } | undefined;
 }
 
 /** A job runs its steps one after the other, and waits between them: for a sleep, or for a retry. */
@@ -72,7 +75,10 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     },
   }));
   const changes = dice.times(4 + dice.below(8), () => drawChange(dice, names, drawMoment(dice, faults)));
-  return { setup, steps: [...faults, ...bursts, ...changes] };
+  const from = drawMoment(dice, faults).at;
+  const outage = dice.chance(0.6) ? { how: dice.pick(["hangs", "fails"]), from, to: from + 10_000 } : undefined;
+  const maxSteps = dice.pick([undefined, undefined, 1, 2]);
+  return { setup: { ...setup, maxSteps, outage }, steps: [...faults, ...bursts, ...changes] };
 }
 
 function drawChange(dice: Dice, names: readonly LimitName[], moment: Moment): Change {

@@ -13,6 +13,7 @@ import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
 import { assertForksContinue } from "../fixtures/forks.ts";
+import { assertCountedRetriesContinue } from "../fixtures/counted_retries.ts";
 import { assertGroupAdmissionsCount } from "../fixtures/group_admissions.ts";
 import { assertLentJobContinues } from "../fixtures/loan.ts";
 import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
@@ -109,6 +110,12 @@ Deno.test("a queue in a stored fixture keeps its overrides and its paused groups
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertQueueOverridesContinue(store, new ManualClock());
+  }));
+
+Deno.test("the retries in a stored fixture wait for their counts of a rate", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertCountedRetriesContinue(store);
   }));
 
 Deno.test("the admissions of groups in a stored fixture count under a new period", () =>

@@ -97,17 +97,19 @@ test("a lost report leads to an audit although the shard of an earlier report ha
   const audits: boolean[] = [];
   const operate = async (_queue: string, { needsAudit }: JobReport): Promise<void> => {
     await delay(clock, 100);
-    if (audits.push(needsAudit) === 2) throw new Error("The report is lost");
+    if (audits.push(needsAudit) === 3) throw new Error("The report is lost");
   };
   const [moved, kept] = [0, 1].map(() => ({ clock, routes: { operate }, isOpen: true, nodes: { self: "a" } }));
   const capacity = { maxSteps: 1, runningSteps: 0, idleAttempts: 0, isClosing: false };
   const reporter = new JobReporter("job", { busy: "wait" }, () => capacity);
+  for (const shard of [moved, kept]) reporter.opened(shard as unknown as Shard);
+  await clock.advance(200);
   reporter.add(moved as unknown as Shard, { key: "a" } as JobChange);
   await clock.advance(50);
-  moved!.isOpen = false;
+  reporter.closed(moved as unknown as Shard);
   reporter.add(kept as unknown as Shard, { key: "b" } as JobChange);
   await clock.advance(3 * QUEUE_AUDIT.everyMs);
-  assertEquals(audits, [false, false, true]);
+  assertEquals(audits, [true, false, false, true]);
 });
 
 test("a queue reports that it cannot read its jobs, and continues when it can", async () => {

@@ -3,6 +3,7 @@
 import { assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { type Entities, MemoryStore } from "../../../../src/durable/mod.ts";
 import { CENSUS_PAGE, QUEUE_AUDIT, QUEUE_GROUPS_KEPT, QUEUE_PAGE } from "../../../../src/workflow/queue/limits.ts";
+import { durableStoresOf } from "../../../../src/entities/inspection/inspection.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { heavyTest } from "../../../support/long.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
@@ -106,3 +107,49 @@ heavyTest("a large queue is counted in pages, and callers share that work", asyn
     assertEquals([new Set((await statuses).map(({ waiting }) => waiting)), pages], [new Set([count]), 2]);
   }, { clock, store, options: { queue: { limit: 1 } } });
 });
+
+heavyTest("the readers of a large queue get its latest counts while the next take long, and its oldest job ages", async () => {
+  const [{ clock }, count] = [newWorld(), CENSUS_PAGE + 10];
+  const store = interceptedStore(new MemoryStore({ forgets: false }), {
+    call: (call, method) => method === "countJobs" ? delay(clock, 1_500).then(call) : call(),
+  });
+  await live(() => Promise.resolve(), async (_job, _clock, entities) => {
+    const scrape = async () => {
+      const queues = durableStoresOf(entities.system).views[0]!.queues();
+      await clock.advance(60_000);
+      return (await queues).map(({ waiting, oldestMs }) => ({ waiting, minutes: Math.floor(oldestMs / 60_000) }));
+    };
+    await entities.pauseQueue(Jobs);
+    await Promise.all(keysUpTo(count).map((key) => at(entities, key).start(0)));
+    assertEquals(await scrape(), [{ waiting: CENSUS_PAGE, minutes: 0 }]);
+    await at(entities, "further").start(0);
+    assertEquals(await scrape(), [{ waiting: count, minutes: 1 }]);
+    assertEquals(await scrape(), [{ waiting: count + 1, minutes: 2 }]);
+  }, { clock, store, options: { queue: { limit: 1 } } });
+});
+
+const TENANTS = QUEUE_GROUPS_KEPT / 2 + 10;
+const DEADLINES: Record<string, (n: number) => number> = {
+  "in turns": (n) => n % TENANTS,
+  "one after the other": (n) => Math.floor(n / 3),
+};
+
+for (const [how, tenantOf] of Object.entries(DEADLINES)) {
+  heavyTest(`the lines of many groups whose deadlines come ${how} are read in batches`, async () => {
+    const began: number[] = [];
+    let reads = 0;
+    const store = interceptedStore(new MemoryStore({ forgets: false }), {
+      call: (call, method) => (reads += Number(method === "jobsOfGroups"), call()),
+    });
+    const queue = { concurrency: 50, group: (n: unknown) => tenantOf(Number(n)), priority: Number };
+    await live((n, { step }) => step("work", () => void began.push(Number(n))), async (_, clock, entities) => {
+      await entities.pauseQueue(Jobs);
+      await Promise.all(keysUpTo(3 * TENANTS).map((key) => at(entities, key).start(key)));
+      reads = 0;
+      await entities.resumeQueue(Jobs);
+      await clock.advance(1_000);
+      assertEquals(began.length, 3 * TENANTS);
+      assertLess(reads, began.length / 30);
+    }, { ...newWorld(), store, options: { queue } });
+  });
+}
