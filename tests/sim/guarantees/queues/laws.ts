@@ -125,9 +125,7 @@ export class Judge {
           new Set(this.#settings.inForce(name, scope, period).map((rate) => rate?.per));
         if (rates[0] === undefined || periods(group).size > 1 || periods(undefined).size > 1) continue;
         if (to - from >= rates[0].per - this.#replicas.skewMsAt(from) - this.#replicas.skewMsAt(to)) continue;
-        const keys = jobs.filter((job) => this.#earliestCount(job) >= from && job.began <= to).map(({ key }) =>
-          key
-        );
+        const keys = jobs.filter((job) => this.#earliestCount(job) >= from && job.began <= to).map(({ key }) => key);
         const count = Math.max(...rates.map((rate) => rate!.count));
         if (keys.length === count && this.#isOverridden(name, group, period)) {
           this.#history.cover("the rates in force hold");

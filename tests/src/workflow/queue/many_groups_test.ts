@@ -108,25 +108,28 @@ heavyTest("a large queue is counted in pages, and callers share that work", asyn
   }, { clock, store, options: { queue: { limit: 1 } } });
 });
 
-heavyTest("the readers of a large queue get its latest counts while the next take long, and its oldest job ages", async () => {
-  const [{ clock }, count] = [newWorld(), CENSUS_PAGE + 10];
-  const store = interceptedStore(new MemoryStore({ forgets: false }), {
-    call: (call, method) => method === "countJobs" ? delay(clock, 1_500).then(call) : call(),
-  });
-  await live(() => Promise.resolve(), async (_job, _clock, entities) => {
-    const scrape = async () => {
-      const queues = durableStoresOf(entities.system).views[0]!.queues();
-      await clock.advance(60_000);
-      return (await queues).map(({ waiting, oldestMs }) => ({ waiting, minutes: Math.floor(oldestMs / 60_000) }));
-    };
-    await entities.pauseQueue(Jobs);
-    await Promise.all(keysUpTo(count).map((key) => at(entities, key).start(0)));
-    assertEquals(await scrape(), [{ waiting: CENSUS_PAGE, minutes: 0 }]);
-    await at(entities, "further").start(0);
-    assertEquals(await scrape(), [{ waiting: count, minutes: 1 }]);
-    assertEquals(await scrape(), [{ waiting: count + 1, minutes: 2 }]);
-  }, { clock, store, options: { queue: { limit: 1 } } });
-});
+heavyTest(
+  "the readers of a large queue get its latest counts while the next take long, and its oldest job ages",
+  async () => {
+    const [{ clock }, count] = [newWorld(), CENSUS_PAGE + 10];
+    const store = interceptedStore(new MemoryStore({ forgets: false }), {
+      call: (call, method) => method === "countJobs" ? delay(clock, 1_500).then(call) : call(),
+    });
+    await live(() => Promise.resolve(), async (_job, _clock, entities) => {
+      const scrape = async () => {
+        const queues = durableStoresOf(entities.system).views[0]!.queues();
+        await clock.advance(60_000);
+        return (await queues).map(({ waiting, oldestMs }) => ({ waiting, minutes: Math.floor(oldestMs / 60_000) }));
+      };
+      await entities.pauseQueue(Jobs);
+      await Promise.all(keysUpTo(count).map((key) => at(entities, key).start(0)));
+      assertEquals(await scrape(), [{ waiting: CENSUS_PAGE, minutes: 0 }]);
+      await at(entities, "further").start(0);
+      assertEquals(await scrape(), [{ waiting: count, minutes: 1 }]);
+      assertEquals(await scrape(), [{ waiting: count + 1, minutes: 2 }]);
+    }, { clock, store, options: { queue: { limit: 1 } } });
+  },
+);
 
 const TENANTS = QUEUE_GROUPS_KEPT / 2 + 10;
 const DEADLINES: Record<string, (n: number) => number> = {

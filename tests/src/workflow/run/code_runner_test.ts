@@ -42,7 +42,7 @@ function newRunner(pages: Progress[] = []) {
   };
   const host = { hostedWorkflow: { name: "order" }, emit: (event: unknown) => events.push(event) };
   const cursor = new HistoryCursor(undefined);
-  const parts = { cursor, steps: { tasks: new Map(), forgetHistory() {} } };
+  const parts = { cursor, steps: { tasks: new Map(), counts: { read() {} }, forgetHistory() {} } };
   const code = new CodeRunner(
     host as unknown as RunHost,
     "a",

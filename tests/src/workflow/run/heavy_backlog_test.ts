@@ -113,16 +113,14 @@ Deno.test("each of several heavy kinds is bounded by itself, and a light kind be
   assertEquals(app.ran.length, 75);
 });
 
-for (const [concurrency, parked] of [[5, 0], [25, 25 - FITTING]] as const) {
-  Deno.test(`under a concurrency of ${concurrency}, only the admitted jobs weigh, and all run in order`, async () => {
-    await using app = await open();
-    app.host("job", { maxSteps: 1, queue: { concurrency } });
-    await app.start("job", 40, TRACK);
-    assertEquals(app.counts("job").parked, parked);
-    await app.finish();
-    assertEquals(app.ran, upTo(40).map(String));
-  });
-}
+Deno.test("in a queue, only the jobs that maxSteps lets run weigh, and all run in order", async () => {
+  await using app = await open();
+  app.host("job", { maxSteps: 1, queue: { concurrency: 25 } });
+  await app.start("job", 40, TRACK);
+  assertEquals(app.counts("job").parked, 0);
+  await app.finish();
+  assertEquals(app.ran, upTo(40).map(String));
+});
 
 Deno.test("after a restart, the quick steps of a heavy backlog run only in the jobs that have a seat", async () => {
   const store = new MemoryStore({ forgets: false });
