@@ -125,6 +125,8 @@ export interface CensusRequest {
 export interface JobStore {
   /** The first `limit` jobs of each of the groups in each of the states. */
   jobsOfGroups(kind: string, states: readonly JobState[], groups: readonly string[], limit: number): JobRead;
+  /** The first `limit` of each group's `ready` jobs whose priority is above `priority`. */
+  readyJobsAbove(kind: string, priority: number, groups: readonly string[], limit: number): JobRead;
   /** Up to `limit` jobs in each of the states, from any groups. */
   jobsInStates(kind: string, states: readonly JobState[], limit: number): JobRead;
   /** The first waiting job that names each of the `ids` in `field`. */

@@ -90,6 +90,7 @@ export function withTagsRestored(store: ShardStore): ShardStore {
     markIndexed: (...args) => store.markIndexed(...args),
     collections: (...args) => store.collections(...args),
     jobsOfGroups: (...args) => store.jobsOfGroups(...args),
+    readyJobsAbove: (...args) => store.readyJobsAbove(...args),
     jobsInStates: (...args) => store.jobsInStates(...args),
     borrowers: (...args) => store.borrowers(...args),
     jobHeads: (...args) => store.jobHeads(...args),

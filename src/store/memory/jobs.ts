@@ -48,6 +48,11 @@ export class MemoryJobs {
     return groups.flatMap((group) => states.flatMap((state) => this.#first(prefixOf(kind, state, group), limit)));
   }
 
+  readyAbove(kind: string, priority: number, groups: readonly string[], limit: number): StoredJob[] {
+    const prefixes = groups.map((group) => prefixOf(kind, "ready", group));
+    return prefixes.flatMap((prefix) => this.#first(prefix, limit, prefix + encodeNumber(priority) + AFTER_ALL_KEYS));
+  }
+
   inStates(kind: string, states: readonly JobState[], limit: number): StoredJob[] {
     return states.flatMap((state) => this.#first(prefixOf(kind, state), limit));
   }

@@ -278,6 +278,10 @@ export class MemoryShard implements ExclusiveStore {
     return Promise.resolve(this.#jobs.ofGroups(kind, states, groups, limit));
   }
 
+  readyJobsAbove(kind: string, priority: number, groups: readonly string[], limit: number): JobRead {
+    return Promise.resolve(this.#jobs.readyAbove(kind, priority, groups, limit));
+  }
+
   jobsInStates(kind: string, states: readonly JobState[], limit: number): JobRead {
     return Promise.resolve(this.#jobs.inStates(kind, states, limit));
   }

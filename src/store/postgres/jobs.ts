@@ -50,6 +50,11 @@ const COUNT_JOBS = censusSql({
   distinct: (column) => `string_agg(distinct ${column}, ',')`,
 });
 
+const READY_JOBS =
+  `select ${SENT_JOB_FIELDS} from unnest($3::text::text[]) as n(wanted), lateral (select * from cinema.job
+  where kind = $1 and state = 'ready' and group_name = n.wanted and priority > $2::text::float8
+  order by priority, place, serial limit $4::text::int) as found`;
+
 const KINDS_WITH_JOBS = `select wanted from unnest($1::text::text[]) as k(wanted)
   where exists (select from cinema.read_jobs('states', wanted, $2::text::text[], null, 0, 1))`;
 
@@ -66,6 +71,14 @@ export async function readJobs(engine: PostgresEngine, request: JobQuery): Promi
 export function sentJobFrom([state, group, priority, ...rest]: readonly unknown[]): StoredJob {
   bits.setBigUint64(0, BigInt(`0x${priority}`));
   return jobFrom([state, group, bits.getFloat64(0), ...rest]);
+}
+
+export async function readReadyJobs(
+  engine: PostgresEngine,
+  { kind, priority, groups, limit }: { kind: string; priority: number; groups: readonly string[]; limit: number },
+): Promise<StoredJob[]> {
+  const values = [kind, priority, arrayOf(groups.map(storedName)), limit];
+  return (await engine.askInCategory("reads", "read a queue", READY_JOBS, ...values)).map(sentJobFrom);
 }
 
 export async function findKindsWithJobs(

@@ -26,7 +26,7 @@ import { keyOf, kindOf } from "../../keyed/entity_id.ts";
 import type { TellId } from "../../keyed/tell_id.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { PostgresCommitRecords } from "./commit_records.ts";
-import { countJobs, findJobAt, findKindsWithJobs, readJobs } from "./jobs.ts";
+import { countJobs, findJobAt, findKindsWithJobs, readJobs, readReadyJobs } from "./jobs.ts";
 import type { EventFields, ItemFields, ReadFields, ReadName, ReadRequests, TimerFields } from "./schema/reads.ts";
 import type { ResultRow } from "./requests.ts";
 import { IN_MEMORY_PREFIX } from "./schema/sql.ts";
@@ -212,6 +212,10 @@ export class PostgresShard implements SharedShard {
 
   jobsOfGroups(kind: string, states: readonly JobState[], groups: readonly string[], limit: number): JobRead {
     return readJobs(this.#engine, { query: "groups", kind, states, names: groups, limit });
+  }
+
+  readyJobsAbove(kind: string, priority: number, groups: readonly string[], limit: number): JobRead {
+    return readReadyJobs(this.#engine, { kind, priority, groups, limit });
   }
 
   jobsInStates(kind: string, states: readonly JobState[], limit: number): JobRead {

@@ -298,6 +298,10 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
     return this.#readJobs(["jobsOfGroups", 0, kind, JSON.stringify(states), namesOf(groups), limit]);
   }
 
+  readyJobsAbove(kind: string, priority: number, groups: readonly string[], limit: number): JobRead {
+    return this.#readJobs(["readyJobsAbove", 0, kind, priority, namesOf(groups), limit]);
+  }
+
   jobsInStates(kind: string, states: readonly JobState[], limit: number): JobRead {
     return this.#readJobs(["jobsInStates", 0, kind, JSON.stringify(states), limit]);
   }

@@ -192,6 +192,9 @@ const SQL = {
   jobsOfGroups: `select ${JOB_FIELDS} from json_each(?3) as names cross join json_each(?2) as states cross join job
     on serial in (select serial from job indexed by job_of_group where kind = ?1 and state = states.value
       and group_name = names.value order by priority, place, serial limit ?4 + 0)` as string,
+  readyJobsAbove: `select ${JOB_FIELDS} from json_each(?3) as names cross join job
+    on serial in (select serial from job indexed by job_of_group where kind = ?1 and state = 'ready'
+      and group_name = names.value and priority > ?2 + 0.0 order by priority, place, serial limit ?4 + 0)` as string,
   jobsInStates: `select ${JOB_FIELDS} from json_each(?2) as states cross join job on serial in
     (select serial from job indexed by job_of_group where kind = ?1 and state = states.value limit ?3 + 0)` as string,
   lender: borrowers("lender") as string,

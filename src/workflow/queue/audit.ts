@@ -11,7 +11,9 @@ import { FIRST_HEAD, type Lane } from "./lane.ts";
 import { QUEUE_AUDIT, QUEUE_PAGE } from "./limits.ts";
 import type { DispatcherTerm } from "./term.ts";
 
-type Page = readonly [lane: Lane, after: JobHead];
+type Page = readonly [state: Lane["state"], after: JobHead];
+
+const FIRST_PAGES: readonly Page[] = [["waiting", FIRST_HEAD], ["ready", FIRST_HEAD]];
 
 /** Reads the groups of one queue in rounds, a page at a time, and has them loaded again. */
 export class Audit {
@@ -40,12 +42,14 @@ export class Audit {
 
   async readPage(): Promise<void> {
     const { shard: { store, clock }, kind } = this.#term;
-    const pages = this.#pages.length > 0 ? this.#pages : this.#board.lanes.map((lane): Page => [lane, FIRST_HEAD]);
+    const pages = this.#pages.length > 0 ? this.#pages : FIRST_PAGES;
     const next: Page[] = [];
-    for (const [lane, after] of pages) {
-      const heads = await store.jobHeads(kind, lane.state, after, QUEUE_PAGE);
-      for (const { priority, group } of heads) if (!lane.willSweep(priority)) this.#board.doubt(group!);
-      if (heads.length === QUEUE_PAGE) next.push([lane, heads.at(-1)!]);
+    for (const [state, after] of pages) {
+      const heads = await store.jobHeads(kind, state, after, QUEUE_PAGE);
+      for (const { priority, group } of heads) {
+        if (!this.#board.laneOf(state, priority).willSweep(priority)) this.#board.doubt(group!);
+      }
+      if (heads.length === QUEUE_PAGE) next.push([state, heads.at(-1)!]);
     }
     this.#pages = next;
     this.isDue = false;

@@ -7,7 +7,7 @@ import { ADMITTED_STATES, ALL_JOBS, type JobStore, LENDERS } from "../../store/j
 import type { JobBoard } from "./job_board.ts";
 import { type Lane, type Line, UNKNOWN } from "./lane.ts";
 import { QUEUE_GROUPS_KEPT, QUEUE_PAGE, READ_AHEAD } from "./limits.ts";
-import type { GroupSettings } from "./messages.ts";
+import { COUNTED_PRIORITY, type GroupSettings } from "./messages.ts";
 import type { Group } from "./slots.ts";
 
 /** Where the jobs and the rules of one queue are read. */
@@ -32,7 +32,8 @@ export async function readHolders(board: JobBoard, { kind, store }: BoardSource)
 
 /** Reads the next page of a lane's sweep. */
 export async function sweep(board: JobBoard, source: BoardSource, lane: Lane): Promise<void> {
-  const heads = await source.store.jobHeads(source.kind, lane.state, lane.beginPage(), QUEUE_PAGE);
+  const found = await source.store.jobHeads(source.kind, lane.state, lane.beginPage(), QUEUE_PAGE);
+  const heads = found.filter(({ priority }) => board.laneOf(lane.state, priority) === lane);
   lane.endPage(heads, source.now());
   for (const { priority, group } of heads) lane.swept(board.slots.group(group!), priority);
   for (const { group } of heads) board.changed(board.slots.group(group!));
@@ -61,7 +62,7 @@ async function loadGroups(board: JobBoard, source: BoardSource, groups: readonly
     group.isLoaded = true;
     // The group may have been forgotten while it was blocked, and have come back for a job of the other lane.
     if (settings !== undefined || board.slots.hasGroupLimit(group)) board.waiting.expect(group, UNKNOWN);
-    if ((group.rule?.groupRate ?? board.slots.limits.groupRate) !== undefined) board.ready.expect(group, UNKNOWN);
+    if ((group.rule?.groupRate ?? board.slots.limits.groupRate) !== undefined) board.doubtRetries(group);
     board.changed(group);
   }
 }
@@ -78,8 +79,12 @@ async function readLines(board: JobBoard, { kind, store }: BoardSource, lane: La
   // The jobs whose grants are on their way are read too. One further row shows whether the line has more.
   const byLimit = Map.groupBy(lines, ({ group }) => 2 ** Math.ceil(Math.log2(share + 1 + pendingIn(group))));
   await allEnded([...byLimit].map(async ([limit, own]) => {
-    const rows = await store.jobsOfGroups(kind, [lane.state], own.map(({ group }) => group.name), limit);
-    const byGroup = Map.groupBy(rows, ({ group }) => group);
+    const names = own.map(({ group }) => group.name);
+    const rows = lane.name === "counted"
+      ? await store.readyJobsAbove(kind, COUNTED_PRIORITY, names, limit)
+      : await store.jobsOfGroups(kind, [lane.state], names, limit);
+    const inLane = rows.filter(({ priority }) => board.laneOf(lane.state, priority) === lane);
+    const byGroup = Map.groupBy(inLane, ({ group }) => group);
     for (const line of own) {
       const jobs = byGroup.get(line.group.name) ?? [];
       lane.fill(line, jobs.filter((job) => !board.isGranted(job)), jobs.length === limit);

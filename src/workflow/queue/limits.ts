@@ -37,6 +37,9 @@ export const SWEEP_PAUSE_MS = 100;
  */
 export const JOBS_PER_WORKER = 1_000;
 
+/** How often a worker looks for jobs that wait for a permit. One that it finds twice in a row counts as stuck. */
+export const STUCK_JOB_CHECK_MS = 250;
+
 /** How long after it was sent a grant is overdue; see `DelayLimit`. This allows for loading its job. */
 export const GRANT_DELAY_MS = 1_000;
 

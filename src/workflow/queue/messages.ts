@@ -47,8 +47,8 @@ export interface GroupSettings {
 export type RateVerdict = "booked" | "group" | "queue";
 
 /**
- * A `ready` job that waits for a count of the rates is stored with a priority above this one. So it never stands in the
- * way of a job that needs no count.
+ * A `ready` job that waits for a count of the rates is stored with a priority above this one. Such jobs have a lane of
+ * their own, so that they and the other ready jobs never stand in each other's way.
  */
 export const COUNTED_PRIORITY = 1e200;
 
@@ -83,6 +83,8 @@ export interface WorkerCapacity {
   readonly isClosing: boolean;
   /** The attempts that wait for another workflow. Their jobs must leave room for it. */
   readonly idleAttempts: number;
+  /** The jobs that have waited long for a permit, because they cannot be lent. They must not keep others idle. */
+  readonly stuckJobs: number;
 }
 
 /** The changes that a process has committed since its last report. They are hints, which may be lost or late. */

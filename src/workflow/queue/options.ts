@@ -70,8 +70,8 @@ export interface QueueOptions<I> {
    * burst. One that has not begun within about a second of its count, as on a frozen replica, is counted again.
    *
    * A retry of a step or an undo waits in the queue after its backoff, and so does a step that a crash has interrupted.
-   * Retries and new workflows take turns. `countRetries: false` exempts retries from this rate and from `groupRate`.
-   * The first attempts of later steps are not counted, so give such a kind one step.
+   * While the rate is used up, retries and new workflows take turns. `countRetries: false` exempts retries from this
+   * rate and from `groupRate`. The first attempts of later steps are not counted, so give such a kind one step.
    *
    * @default {no limit}
    */

@@ -4,19 +4,22 @@
  */
 
 import type { ClockTimer } from "../../base/clock.ts";
-import type { Choice } from "./job_board.ts";
+import type { Choice, JobBoard } from "./job_board.ts";
 import { QUEUE_PAGE } from "./limits.ts";
+import type { Limits } from "./options.ts";
 import { askOwnQueue, type DispatcherTerm } from "./term.ts";
 
 /** Has the chosen jobs of one queue counted, and knows when the queue's rate allows the next. */
 export class RateBooker {
   /** How many jobs to choose for one booking. It follows the number that the last one allowed. */
   size = 1;
+  readonly #board: JobBoard;
   readonly #term: DispatcherTerm;
   #allowedAt = -Infinity;
   #timer: ClockTimer | undefined;
 
-  constructor(term: DispatcherTerm) {
+  constructor(board: JobBoard, term: DispatcherTerm) {
+    this.#board = board;
     this.#term = term;
   }
 
@@ -37,8 +40,12 @@ export class RateBooker {
       this.size = Math.min(Math.max(1, 2 * verdicts.filter((one) => one !== "queue").length), QUEUE_PAGE);
       for (const [index, choice] of choices.entries()) {
         if (verdicts[index] === "booked") grant(choice, at);
-        else if (verdicts[index] === "group") choice.holder.group.isThrottled = true;
+        if (verdicts[index] !== "group") continue;
+        const { group } = choice.holder;
+        group.isThrottled = true;
+        this.#usedUp(group.rule?.groupRate ?? this.#board.slots.limits.groupRate, at);
       }
+      if (allowedAt > at) this.#usedUp(this.#board.slots.limits.rate, at);
     } finally {
       for (const choice of refused.toReversed()) choice.undo();
     }
@@ -55,5 +62,10 @@ export class RateBooker {
   reset(): void {
     this.#allowedAt = -Infinity;
     this.#timer?.cancel();
+  }
+
+  /** A rate that is used up stays scarce through its next period. */
+  #usedUp(rate: Limits["groupRate"], at: number): void {
+    this.#board.scarceUntil = Math.max(this.#board.scarceUntil, at + 2 * (rate?.per ?? 0));
   }
 }

@@ -52,6 +52,11 @@ export class RateCounts {
     this.#isSpent = false;
   }
 
+  /** Whether a task's next attempt is neither a repeat nor the job's first, so that no rate ever counts it. */
+  isExempt(task: Task): boolean {
+    return !task.isRepeat && (this.#hasBegun || task.isUndo);
+  }
+
   /** Whether a task's next attempt needs a count, and there is none. */
   blocks(task: Task): boolean {
     return this.#isNeededBy(task) && !this.#hasCount;

@@ -68,6 +68,8 @@ rule("A store lists each priority and group once, and finds the first borrower o
   assertEquals(heads, [{ priority: -1e308, group: "a" }, { priority: 0, group: "b" }, { priority: 0.1, group: "a" }]);
   assertEquals(await engine.jobHeads("k", "waiting", heads[2]!, 3), [{ priority: 0.1, group: "b" }]);
   assertEquals(await engine.jobHeads("k", "waiting", { priority: 0.1, group: undefined }, 1), [heads[2]!]);
+  assertEquals(await keysOf(engine.readyJobsAbove("k", -1, ["b", "c"], 5)), "7");
+  assertEquals(await keysOf(engine.readyJobsAbove("k", 0, ["c"], 5)), "");
   assertEquals(await engine.kindsWithJobs(["other", "k"], ["working", "ready"]), ["k"]);
   assertEquals(await engine.kindsWithJobs(["k"], ["working"]), []);
   assertEquals(await keysOf(engine.borrowers("k", "lender", ["p", "q", "r"])), "3 4");

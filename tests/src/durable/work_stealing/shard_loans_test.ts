@@ -444,8 +444,6 @@ function fleet(size: number, probeStore = () => Promise.resolve()) {
         partners: () => names.filter((name) => name !== self),
         loads: () => new Map([[0, load]]),
         lend: () => Promise.resolve(true),
-        invite: () => Promise.resolve(undefined),
-        lendJob: () => Promise.resolve(false),
       });
       return { permits, load, loans };
     });

@@ -6,10 +6,11 @@ import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import type { ManualClock } from "../../../../src/testing/spi.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
-import { at, type Code, delay, live, liveAndDie, newWorld } from "../jobs.ts";
+import { at, type Code, delay, live, liveAndDie, newWorld, statuses } from "../jobs.ts";
 
 const MINUTE = 60_000;
 const options = { queue: { rate: { count: 2, per: MINUTE } } };
+const fail = () => Promise.reject(new Error("Busy"));
 const keys = [..."abcdefgh"];
 
 /** The code of a workflow that calls a service, and the most calls that this has had within a minute. */
@@ -205,3 +206,60 @@ test("the steps that a crash has interrupted are repeated within the rate", asyn
   }, { ...world, options });
   assertEquals(calls.map((at) => Math.floor(at / MINUTE)), [0, 0, 1, 1, 2, 2, 3, 3, 5, 5, 6, 6, 7, 7, 8, 8]);
 });
+
+const WHILE_A_RETRY_WAITS: Record<string, Code> = {
+  "the fallback of a race": async (_, { race, sleep, step }) => {
+    await race([() => step("fail", fail), () => sleep(10_000)]);
+    await step("next", () => {});
+  },
+  "a parallel step": (_, { sleep, step }) =>
+    Promise.all([step("fail", fail), sleep(10_000).then(() => step("next", () => {}))]),
+};
+
+for (const [what, code] of Object.entries(WHILE_A_RETRY_WAITS)) {
+  test(`${what} does not wait for the rate that a retry of its job waits for`, () =>
+    live(code, async (job, clock) => {
+      await job.start(1);
+      await clock.advance(11_000);
+      assert((await statuses(job)).includes("next: done"));
+    }, { options: { queue: { rate: { count: 1, per: 60 * MINUTE } } } }));
+}
+
+test("the undo of a cancelled job does not wait for the rate that its retry waited for", () =>
+  live(async (_, { step }) => {
+    await step("charge", () => {}, { undo: () => {} });
+    await step("fail", fail);
+  }, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(10_000);
+    await job.cancel();
+    await clock.advance(100);
+    assertEquals((await job.status()).kind, "undone");
+  }, { options: { queue: { rate: { count: 1, per: 60 * MINUTE } } } }));
+
+for (const priority of [0, -1]) {
+  test(`under a rate with room, a retry with the priority ${priority} does not wait for jobs that poll`, async () => {
+    const world = newWorld();
+    const code: Code = async (_, { key, sleep, step }) => {
+      if (key === "a") return await step("flaky", ({ attempt }) => attempt > 1 || fail());
+      while (true) await step("poll", () => delay(world.clock, 1_000)).then(() => sleep(1));
+    };
+    const queue = { concurrency: 1, priority: Number, rate: { count: 1_000, per: 1_000 } };
+    await live(code, async (job, clock, entities) => {
+      await job.start(priority);
+      for (const key of "bcd") await at(entities, key).start(0);
+      await clock.advance(priority === 0 ? 40_000 : 3_000);
+      assertEquals((await job.status()).kind, "done");
+      await Promise.all([entities.close({ timeout: 0 }), clock.advance(1_000)]);
+    }, { ...world, options: { queue } });
+  });
+}
+
+test("a cancelled step with an undo is given up after it has waited a minute for the rate", () =>
+  live((_, { step }) => step("charge", fail, { undo: () => {} }), async (job, clock) => {
+    await job.start(1);
+    await clock.advance(10_000);
+    await job.cancel();
+    await clock.advance(MINUTE + 100);
+    assertEquals((await job.status()).kind, "undone");
+  }, { options: { queue: { rate: { count: 1, per: 60 * MINUTE } } } }));

@@ -1,6 +1,8 @@
 // The rate of short jobs when each call of the store takes a few milliseconds.
 
 import { assertLess } from "@std/assert";
+import { MemoryStore } from "../../../../src/durable/mod.ts";
+import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { test } from "../../../support/pure.ts";
 import { at, delay, Jobs } from "../jobs.ts";
 import { awaitEnds, fill, keysUpTo, play } from "./distant.ts";
@@ -27,4 +29,19 @@ function msPerJob(urgentEveryMs: number | undefined): Promise<number> {
 
 test("urgent jobs that move ahead cost a backlog of short jobs less than a quarter of its rate", async () => {
   assertLess(await msPerJob(50), await msPerJob(undefined) / 0.75);
+});
+
+test("a backlog under a limit of 50 needs about two commits for each 50 jobs", async () => {
+  let commits = 0;
+  const store = interceptedStore(new MemoryStore({ forgets: false }), { commit: (commit) => (commits++, commit()) });
+  await play(async ({ entities }) => {
+    entities.host(Jobs, (_, { step }) => step("send", () => {}), { queue: { limit: 50 } });
+    const keys = keysUpTo(500);
+    await entities.pauseQueue(Jobs);
+    await Promise.all(keys.map((key) => at(entities, key).start(key)));
+    commits = 0;
+    await entities.resumeQueue(Jobs);
+    await awaitEnds(entities, keys);
+    assertLess(commits / keys.length, 0.06);
+  }, { store: store as MemoryStore });
 });

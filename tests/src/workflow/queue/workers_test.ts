@@ -35,6 +35,20 @@ Deno.test("a queue admits as many jobs as its workers can run, and keeps each of
   await sim.finish(keysUpTo(60), 9_500);
 });
 
+Deno.test("begun jobs that wait on a worker whose step hangs do not keep another worker idle", async () => {
+  using _quiet = recordLog();
+  const hangs: Options["special"] = (_, { step }) => step("hang", () => new Promise(() => {}));
+  const sim = await fleetOf({ a: { queue: {}, special: hangs }, b: { queue: {} } });
+  const onA = (key: string) => assignShards(Jobs.name, SHARDS, ["a", "b"])[shardOf(key, SHARDS)] === "a";
+  await sim.begin(keysUpTo(100).filter(onA).slice(0, 4), { ms: 1, steps: 2, sleepMs: 2_000 });
+  await sim.advance(1_000);
+  await sim.begin([keysUpTo(100).map((key) => `special-${key}`).find(onA)!], { ms: 0 });
+  await sim.advance(2_000);
+  const keys = keysUpTo(40).map((key) => `quick-${key}`).filter(onA).slice(0, 10);
+  await sim.begin(keys, { ms: 400 });
+  await sim.finish(keys, 7_000);
+});
+
 for (const isPaused of [false, true]) {
   Deno.test(`a frozen replica that wakes uses no overdue grant${isPaused ? " in a pause" : " of a rate"}`, async () => {
     using _quiet = recordLog();
