@@ -1,8 +1,8 @@
 /**
  * Finds workers for the jobs of a queue that cannot begin here, because this worker is full or is closing.
  *
- * A queue admits no more jobs than its workers can run, so while a job waits here, another worker usually has room. This
- * worker therefore asks the others in turn for invitations; `workflow/lending/protocol.ts` has the rest.
+ * A queue admits no more jobs than its workers can run, so while a job waits here, another worker usually has room.
+ * This worker therefore asks the others in turn for invitations; `workflow/lending/protocol.ts` has the rest.
  * @module
  */
 

@@ -1,5 +1,5 @@
 /**
- * Compares a dispatcher's memory with the `job` table, because a report may be lost, as when a node dies after a commit.
+ * Compares a dispatcher's memory with the `job` table, because a report is lost if its node dies after a commit.
  * @module
  */
 

@@ -1,5 +1,5 @@
 /**
- * Gives the readers of a queue its counts. A small queue is counted for each of them, and a large one in the background.
+ * Counts a queue for its readers: a small one for each of them, and a large one in the background.
  * @module
  */
 
