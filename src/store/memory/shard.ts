@@ -278,6 +278,10 @@ export class MemoryShard implements ExclusiveStore {
     return Promise.resolve(this.#jobs.ofGroups(kind, states, groups, limit));
   }
 
+  readyJobsAbove(kind: string, priority: number, groups: readonly string[], limit: number): JobRead {
+    return Promise.resolve(this.#jobs.readyAbove(kind, priority, groups, limit));
+  }
+
   jobsInStates(kind: string, states: readonly JobState[], limit: number): JobRead {
     return Promise.resolve(this.#jobs.inStates(kind, states, limit));
   }
@@ -288,6 +292,10 @@ export class MemoryShard implements ExclusiveStore {
 
   jobHeads(kind: string, state: JobState, after: JobHead, limit: number): Promise<readonly JobHead[]> {
     return Promise.resolve(this.#jobs.heads(kind, state, after, limit));
+  }
+
+  kindsWithJobs(kinds: readonly string[], states: readonly JobState[]): Promise<readonly string[]> {
+    return Promise.resolve(kinds.filter((kind) => this.#jobs.inStates(kind, states, 1).length > 0));
   }
 
   jobAt(kind: string, after: JobPosition | undefined, count: number): JobRead {

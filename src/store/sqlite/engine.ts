@@ -298,6 +298,10 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
     return this.#readJobs(["jobsOfGroups", 0, kind, JSON.stringify(states), namesOf(groups), limit]);
   }
 
+  readyJobsAbove(kind: string, priority: number, groups: readonly string[], limit: number): JobRead {
+    return this.#readJobs(["readyJobsAbove", 0, kind, priority, namesOf(groups), limit]);
+  }
+
   jobsInStates(kind: string, states: readonly JobState[], limit: number): JobRead {
     return this.#readJobs(["jobsInStates", 0, kind, JSON.stringify(states), limit]);
   }
@@ -309,6 +313,11 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
   async jobHeads(kind: string, state: JobState, after: JobHead, limit: number): Promise<readonly JobHead[]> {
     const rows = await this.#read(["jobHeads", 0, kind, state, after.priority, storedName(after.group), limit], 2);
     return rows.map(([priority, group]) => ({ priority: Number(priority), group: JSON.parse(group!) }));
+  }
+
+  async kindsWithJobs(kinds: readonly string[], states: readonly JobState[]): Promise<readonly string[]> {
+    const jobs = await Promise.all(kinds.map((kind) => this.jobsInStates(kind, states, 1)));
+    return kinds.filter((_, at) => jobs[at]!.length > 0);
   }
 
   jobAt(kind: string, after: JobPosition | undefined, count: number): JobRead {

@@ -3,11 +3,11 @@
  * @module
  */
 
-import { ADMITTED_STATES, ALL_JOBS, type JobHead, type JobStore, LENDERS } from "../../store/jobs.ts";
+import { ADMITTED_STATES, ALL_JOBS, type JobStore, LENDERS } from "../../store/jobs.ts";
 import type { JobBoard } from "./job_board.ts";
-import { type Lane, UNKNOWN } from "./lane.ts";
-import { QUEUE_GROUPS_KEPT, QUEUE_PAGE } from "./limits.ts";
-import type { GroupSettings } from "./messages.ts";
+import { type Lane, type Line, UNKNOWN } from "./lane.ts";
+import { QUEUE_GROUPS_KEPT, QUEUE_PAGE, READ_AHEAD } from "./limits.ts";
+import { COUNTED_PRIORITY, type GroupSettings } from "./messages.ts";
 import type { Group } from "./slots.ts";
 
 /** Where the jobs and the rules of one queue are read. */
@@ -32,7 +32,8 @@ export async function readHolders(board: JobBoard, { kind, store }: BoardSource)
 
 /** Reads the next page of a lane's sweep. */
 export async function sweep(board: JobBoard, source: BoardSource, lane: Lane): Promise<void> {
-  const heads = await source.store.jobHeads(source.kind, lane.state, lane.beginPage(), QUEUE_PAGE);
+  const found = await source.store.jobHeads(source.kind, lane.state, lane.beginPage(), QUEUE_PAGE);
+  const heads = found.filter(({ priority }) => board.laneOf(lane.state, priority) === lane);
   lane.endPage(heads, source.now());
   for (const { priority, group } of heads) lane.swept(board.slots.group(group!), priority);
   for (const { group } of heads) board.changed(board.slots.group(group!));
@@ -43,17 +44,6 @@ export async function load(board: JobBoard, source: BoardSource): Promise<void> 
   const { unloaded } = board;
   if (unloaded.length > 0) await loadGroups(board, source, unloaded);
   await allEnded([...board.lanes.map((lane) => readLines(board, source, lane)), readLoans(board, source)]);
-}
-
-/** Reads a page of the groups with jobs in a lane, and has them all loaded again. Returns where to continue. */
-export async function audit(
-  board: JobBoard,
-  { kind, store }: BoardSource,
-  [lane, after]: readonly [Lane, JobHead],
-): Promise<JobHead | undefined> {
-  const heads = await store.jobHeads(kind, lane.state, after, QUEUE_PAGE);
-  for (const { priority, group } of heads) if (!lane.willSweep(priority)) board.doubt(group!);
-  return heads[QUEUE_PAGE - 1];
 }
 
 async function loadGroups(board: JobBoard, source: BoardSource, groups: readonly Group[]): Promise<void> {
@@ -72,19 +62,29 @@ async function loadGroups(board: JobBoard, source: BoardSource, groups: readonly
     group.isLoaded = true;
     // The group may have been forgotten while it was blocked, and have come back for a job of the other lane.
     if (settings !== undefined || board.slots.hasGroupLimit(group)) board.waiting.expect(group, UNKNOWN);
+    if ((group.rule?.groupRate ?? board.slots.limits.groupRate) !== undefined) board.doubtRetries(group);
     board.changed(group);
   }
 }
 
 async function readLines(board: JobBoard, { kind, store }: BoardSource, lane: Lane): Promise<void> {
-  const lines = board.linesToRead(lane).filter(({ group }) => group.isLoaded);
-  if (lines.length === 0) return;
-  const share = Math.max(1, Math.min(Math.floor(QUEUE_GROUPS_KEPT / lane.lines.size), QUEUE_PAGE));
+  const unread = board.linesToRead(lane);
+  if (unread.length === 0) return;
+  let share = Math.max(1, Math.min(Math.floor(QUEUE_GROUPS_KEPT / lane.lines.size), QUEUE_PAGE));
+  const readsAhead = unread.length < READ_AHEAD.lines && share < READ_AHEAD.jobs;
+  if (readsAhead) share = READ_AHEAD.jobs;
+  const isShort = ({ jobs, rest }: Line): boolean => rest !== undefined && jobs.length < share / 2;
+  const ahead = readsAhead ? lane.leading(READ_AHEAD.lines).filter(isShort) : [];
+  const lines = [...new Set([...unread, ...ahead])].filter(({ group }) => group.isLoaded);
   // The jobs whose grants are on their way are read too. One further row shows whether the line has more.
   const byLimit = Map.groupBy(lines, ({ group }) => 2 ** Math.ceil(Math.log2(share + 1 + pendingIn(group))));
   await allEnded([...byLimit].map(async ([limit, own]) => {
-    const rows = await store.jobsOfGroups(kind, [lane.state], own.map(({ group }) => group.name), limit);
-    const byGroup = Map.groupBy(rows, ({ group }) => group);
+    const names = own.map(({ group }) => group.name);
+    const rows = lane.name === "counted"
+      ? await store.readyJobsAbove(kind, COUNTED_PRIORITY, names, limit)
+      : await store.jobsOfGroups(kind, [lane.state], names, limit);
+    const inLane = rows.filter(({ priority }) => board.laneOf(lane.state, priority) === lane);
+    const byGroup = Map.groupBy(inLane, ({ group }) => group);
     for (const line of own) {
       const jobs = byGroup.get(line.group.name) ?? [];
       lane.fill(line, jobs.filter((job) => !board.isGranted(job)), jobs.length === limit);
