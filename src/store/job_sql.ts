@@ -91,15 +91,14 @@ export function censusSql({ jobs, named, largest, oldest, distinct }: CensusSour
   return `with counts as (select group_name,
       ${states.map((state) => `count(*) filter (where state in (${counted(state)})) as ${state}`).join(", ")},
       min(since) filter (where state in ('new', 'waiting', 'ready', 'aside')) as since from ${jobs} group by group_name),
-    listed as (select * from counts where waiting + working + idle + ready + aside > 0),
     sharing as (select group_name, lender, group_lender from ${jobs} and lender <> '' and ${isAdmitted}),
     lent as (select group_name, ${distinct("group_lender")} as ids from sharing where group_lender <> '' group by 1)
     select '', ${states.map((state) => `coalesce(sum(${state}), 0)`).join(", ")}, min(since),
-      (select coalesce(${distinct("lender")}, '') from sharing), (select count(*) from listed) from counts
+      (select coalesce(${distinct("lender")}, '') from sharing), (select count(*) from counts) from counts
     union all select group_name, ${states.join(", ")}, since, coalesce(ids, ''), 1 from (
         select * from counts where group_name in (${named})
-        union select * from (select * from listed order by waiting + ready + aside desc, 1 limit ${largest}) as largest
-        union select * from (select * from listed where since is not null order by since, 1 limit ${oldest}) as oldest
+        union select * from (select * from counts order by ${states.join(" + ")} desc, 1 limit ${largest}) as largest
+        union select * from (select * from counts where since is not null order by since, 1 limit ${oldest}) as oldest
       ) as shown left join lent using (group_name)`;
 }
 

@@ -103,18 +103,18 @@ export interface JobRange {
 /** A census of the jobs of a kind. `waiting` includes the `new` jobs. */
 export interface JobCensus {
   readonly total: JobCounts;
-  /** How many groups have a job that is not delayed. */
+  /** How many groups have a job. */
   readonly groupCount: number;
-  /** Those of the groups that were asked for, that have the most waiting jobs, or that have the oldest. */
+  /** Those of the groups that were asked for, that have the most jobs, or that have the oldest. */
   readonly groups: ReadonlyMap<string, JobCounts>;
 }
 
 /** Which groups a census has, besides the named ones. */
 export interface CensusRequest {
   readonly named: readonly string[];
-  /** How many of the groups with the most jobs that want a slot. */
+  /** How many of the groups with the most jobs. */
   readonly largest: number;
-  /** How many of the groups with the oldest such jobs. */
+  /** How many of the groups with the oldest jobs that want a slot. */
   readonly oldest: number;
 }
 
@@ -165,8 +165,9 @@ export function backlogOf({ waiting, ready, aside }: JobCounts): number {
   return waiting + ready + aside;
 }
 
-export function hasUndelayedJobs(counts: JobCounts): boolean {
-  return backlogOf(counts) + counts.working + counts.idle > 0;
+/** How many jobs there are in all states. */
+export function jobCountOf(counts: JobCounts): number {
+  return backlogOf(counts) + counts.working + counts.idle + counts.delayed;
 }
 
 /** The groups that a census has. */
@@ -175,11 +176,11 @@ export function selectGroups(
   { named, largest, oldest }: CensusRequest,
 ): Map<string, JobCounts> {
   const all = [...groups].sort(([a], [b]) => compareText(a, b));
-  const listed = all.filter(([, counts]) => hasUndelayedJobs(counts));
+  const listed = all.filter(([, counts]) => jobCountOf(counts) > 0);
   const waiting = listed.filter(([, { since }]) => since !== undefined);
   return new Map([
     ...all.filter(([name]) => named.includes(name)),
-    ...listed.toSorted(([, a], [, b]) => backlogOf(b) - backlogOf(a)).slice(0, largest),
+    ...listed.toSorted(([, a], [, b]) => jobCountOf(b) - jobCountOf(a)).slice(0, largest),
     ...waiting.sort(([, a], [, b]) => a.since! - b.since!).slice(0, oldest),
   ]);
 }

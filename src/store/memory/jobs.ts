@@ -7,10 +7,10 @@ import { SortedSet } from "../../base/data/sorted_set.ts";
 import type { Batch } from "../batch.ts";
 import {
   type CensusRequest,
-  hasUndelayedJobs,
   isAdmitted,
   JOB_STATES,
   type JobCensus,
+  jobCountOf,
   type JobCounts,
   type JobHead,
   type JobPosition,
@@ -79,7 +79,7 @@ export class MemoryJobs {
       .filter((job) => positionOf(job) <= last);
     const all = [...Map.groupBy(jobs, (job) => job.group)]
       .map(([name, own]) => [name, countsOf(own, "groupLender")] as const);
-    const groupCount = all.filter(([, counts]) => hasUndelayedJobs(counts)).length;
+    const groupCount = all.filter(([, counts]) => jobCountOf(counts) > 0).length;
     return { total: countsOf(jobs, "lender"), groupCount, groups: selectGroups(all, request) };
   }
 

@@ -6,8 +6,8 @@
 
 import {
   type CensusRequest,
-  hasUndelayedJobs,
   type JobCensus,
+  jobCountOf,
   type JobCounts,
   type JobPosition,
   type JobStore,
@@ -52,7 +52,7 @@ function merge(earlier: JobCensus, page: JobCensus, request: CensusRequest): Job
   let groupCount = earlier.groupCount + page.groupCount;
   for (const [name, counts] of page.groups) {
     const before = groups.get(name) ?? NO_JOBS;
-    if (hasUndelayedJobs(before) && hasUndelayedJobs(counts)) groupCount--;
+    if (jobCountOf(before) > 0 && jobCountOf(counts) > 0) groupCount--;
     groups.set(name, sum(before, counts));
   }
   return { total: sum(earlier.total, page.total), groupCount, groups: selectGroups(groups, request) };

@@ -24,6 +24,9 @@ export type GroupOptions = SendOptions & { readonly group?: string | number };
 /** The limits of a queue, as its status shows them. */
 type ShownLimits = Pick<QueueStatus, keyof QueueOverrides>;
 
+/** What an operator has set for a group. */
+export type RuledGroup = Pick<QueueStatus["groups"][number], "name" | "overrides" | "isPaused" | "pausedUntil">;
+
 /** The status of a queue, and what the observer and the metrics need beyond it. */
 export interface QueueDetails {
   readonly status: QueueStatus;
@@ -33,6 +36,8 @@ export interface QueueDetails {
   readonly pausedGroups: number;
   /** How many groups have overrides. */
   readonly overriddenGroups: number;
+  /** See {@linkcode StoredStatus.countAgeMs}. */
+  readonly countAgeMs: number;
   /** Whether the kind has `queue.group`. It is absent unless this process hosts the kind with a queue. */
   readonly hasGroups?: boolean;
 }
@@ -76,7 +81,7 @@ export async function queueDetails(
   const entityId = entityIdOf(QUEUE_KIND, kind);
   const stored = await router.operate(entityId, operation, { timeout, signal }) as StoredStatus | undefined;
   if (stored === undefined) return undefined;
-  const { limits, overrides, hosted, ruleCounts, ...metrics } = stored;
+  const { limits, overrides, hosted, ruleCounts, countAgeMs, ...metrics } = stored;
   const status: QueueStatus = {
     ...shownLimits(limits),
     ...overrides && { ...shownOverrides(overrides), overrides: shownOverrides(overrides) },
@@ -84,7 +89,7 @@ export async function queueDetails(
     groups: metrics.groups.map((one) => one.overrides ? { ...one, overrides: shownOverrides(one.overrides) } : one),
   };
   const { paused = 0, overridden = 0 } = ruleCounts ?? {};
-  return { status, hosted: shownLimits(hosted), pausedGroups: paused, overriddenGroups: overridden };
+  return { status, hosted: shownLimits(hosted), pausedGroups: paused, overriddenGroups: overridden, countAgeMs };
 }
 
 function shownLimits(limits: Limits): ShownLimits {

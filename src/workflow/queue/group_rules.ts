@@ -67,6 +67,11 @@ export class GroupRules {
     return [...new Set([...paused, ...others])].slice(0, QUEUE_SHOWN_MAX);
   }
 
+  /** Returns a page of the rules, by the names of their groups. */
+  page(after: string | undefined, limit: number): [name: string, rule: GroupRule][] {
+    return this.isEmpty ? [] : this.#rules.range({ after, limit });
+  }
+
   /** Returns the rule of a group, if it has one. */
   of(name: string): GroupRule | undefined {
     return this.#queueState().ruleCounts && this.#rules.get(name);

@@ -55,6 +55,8 @@ export interface StoredStatus extends Omit<QueueStatus, keyof Limits> {
   /** The limits without the overrides. */
   readonly hosted: Limits;
   readonly ruleCounts: RuleCounts | undefined;
+  /** How long ago the count of the jobs began, if it is an earlier one. */
+  readonly countAgeMs: number;
 }
 
 /** A committed change of a job's row. Without a `state`, the row was deleted. */

@@ -187,7 +187,7 @@ export interface QueueStatus {
   /** The keys of up to 20 workflows that have a slot. */
   readonly runningKeys: readonly string[];
   /**
-   * Up to 20 groups that are paused or have overrides, the paused ones first, and then the 20 with the most waiting
+   * Up to 20 groups that are paused or have overrides, the paused ones first, and then the 20 with the most unfinished
    * workflows. With the option `group`, only that group. Names of more than 64 characters are shortened.
    */
   readonly groups: readonly {

@@ -159,6 +159,10 @@ class Queue extends OldQueue<QueueState> {
     return this.state.overridden && overridesHidingNewLimits(this.state.overridden);
   }
 
+  listRules({ after, limit }: { after: string | undefined; limit: number }): [name: string, rule: GroupRule][] {
+    return this.#rules.page(after, limit);
+  }
+
   /** Changes the overrides. The reply is whether they have changed, or `undefined` if the kind never had a queue. */
   override({ change }: { change: Patch<QueueOverrides> }, ctx: TurnContext): boolean | undefined {
     const { limitsAt, limits, overridden: before } = this.state;

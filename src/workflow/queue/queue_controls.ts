@@ -8,8 +8,8 @@ import { type Kind, shown } from "../../keyed/kind.ts";
 import { KNOWN_OPTIONS } from "../known_options.ts";
 import { optional } from "../../keyed/optional.ts";
 import type { Routes } from "../../keyed/routes.ts";
-import { askQueue, type GroupOptions, type QueueDetails, queueDetails } from "./client.ts";
-import { PAUSED_INDEFINITELY } from "./group_rules.ts";
+import { askQueue, type GroupOptions, type QueueDetails, queueDetails, type RuledGroup } from "./client.ts";
+import { type GroupRule, PAUSED_INDEFINITELY } from "./group_rules.ts";
 import { shortIdOf } from "./messages.ts";
 import { endOfPause, type QueueOverrides } from "./options.ts";
 import { checkOverrides, limitNamesOf, limitText, type Patch, shownOverrides } from "./overrides.ts";
@@ -41,6 +41,17 @@ export class QueueControls {
       return { ...details, ...optional("hasGroups", this.#hostedWorkflow(name)?.hasQueueGroups) };
     }
     throw new TypeError(`Cannot read the queue of "${name}": the kind is not hosted with the option queue`);
+  }
+
+  /** Reads a page of the groups that have overrides or are paused, for the observer. */
+  async ruledGroups(kind: string, after: string | undefined, limit: number): Promise<RuledGroup[]> {
+    if (!this.#mayHaveQueue(kind)) throw noQueueError("read", kind);
+    const rules = await askQueue(this.#core.home, kind, { type: "listRules", after, limit }) as [string, GroupRule][];
+    return rules.map(([name, { pausedUntil, ...overrides }]) => ({
+      name,
+      ...Object.keys(overrides).length > 0 && { overrides: shownOverrides(overrides) },
+      ...pausedUntil !== undefined && { isPaused: true, ...pausedUntil !== PAUSED_INDEFINITELY && { pausedUntil } },
+    }));
   }
 
   /** Implements `entities.pauseQueue`. */

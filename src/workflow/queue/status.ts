@@ -10,8 +10,8 @@ import {
   ADMITTED_STATES,
   backlogOf,
   type CensusRequest,
-  hasUndelayedJobs,
   type JobCensus,
+  jobCountOf,
   type JobCounts,
   NO_JOBS,
 } from "../../store/jobs.ts";
@@ -31,7 +31,7 @@ export class StatusReader {
   readonly #kind: string;
   readonly #working: () => number;
   /** The latest census, if it was slow. */
-  #reused: { readonly census: JobCensus; readonly until: number } | undefined;
+  #reused: { readonly census: JobCensus; readonly at: number; readonly until: number } | undefined;
   /** The census in progress. One at a time is enough, however many callers there are. */
   #counting: Promise<JobCensus> | undefined;
 
@@ -55,8 +55,8 @@ export class StatusReader {
     const { limits, hosted, overrides, isPaused, pausedUntil, ruleCounts, unmigrated = 0 } = stored.settings;
     const ruled = only === undefined ? stored.ruledGroups : [only];
     const { total, groupCount, groups } = await this.#count(ruled, only, (ruleCounts?.paused ?? 0) > 0);
-    const withJobs = [...groups.keys()].filter((name) => hasUndelayedJobs(groups.get(name)!))
-      .sort((a, b) => backlogOf(groups.get(b)!) - backlogOf(groups.get(a)!) || (a < b ? -1 : 1));
+    const withJobs = [...groups.keys()].filter((name) => jobCountOf(groups.get(name)!) > 0)
+      .sort((a, b) => jobCountOf(groups.get(b)!) - jobCountOf(groups.get(a)!) || (a < b ? -1 : 1));
     const all = [...new Set([...ruled, ...withJobs])];
     const settings = ruleCounts && await askOwnQueue(shard, kind, { type: "readGroups", groups: all });
     const rules = new Map(all.map((name, at) => [name, settings?.[at]?.rule]));
@@ -72,6 +72,7 @@ export class StatusReader {
       limits,
       hosted,
       ruleCounts,
+      countAgeMs: Math.floor(shard.clock.now() - (this.#reused?.at ?? shard.clock.now())),
       ...overrides && { overrides },
       ...isPaused && { isPaused, ...pausedUntil !== undefined && { pausedUntil } },
       ...shownCounts(capped({ ...total, waiting: total.waiting + unmigrated }), countsWork),
@@ -112,7 +113,7 @@ export class StatusReader {
     const { total } = census;
     const isLarge = backlogOf(total) + total.delayed + total.idle + total.working > CENSUS_REUSE.jobs;
     const until = clock.now() + CENSUS_REUSE.factor * (clock.now() - startedAt);
-    this.#reused = isLarge ? { census, until } : undefined;
+    this.#reused = isLarge ? { census, at: startedAt, until } : undefined;
     return census;
   }
 
