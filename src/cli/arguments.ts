@@ -6,7 +6,7 @@
 import { parseArgs } from "node:util";
 import { checkKey, checkKindName } from "../keyed/kind.ts";
 import { textOf } from "../../src/base/data/error_text.ts";
-import { parseTime, TIME_FORMS } from "../observer/stored/times.ts";
+import { parseTime, timeFormsFor } from "../observer/stored/times.ts";
 import { nearestName } from "../../src/base/options/nearest_name.ts";
 import type { Command, Option } from "./command.ts";
 import { UsageError } from "./errors.ts";
@@ -99,7 +99,7 @@ export class Arguments {
 
   /** A time in ms since 1970. */
   time(name: string, now: number): number | undefined {
-    return this.parsed(name, TIME_FORMS, (text) => parseTime(text.trim(), now));
+    return this.parsed(name, timeFormsFor(this.text(name)), (text) => parseTime(text.trim(), now));
   }
 
   /** A duration in ms. */

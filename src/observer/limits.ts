@@ -177,6 +177,12 @@ export const UNTAGGED_READ_MAX = 10_000;
 /** Causes that are listed for one sort of trouble of a kind. Errors that name a customer would have one each. */
 export const CAUSES_OF_KIND_MAX = 5;
 
+/** A cause with more steps than this stays one group, because the names of its steps probably contain ids. */
+export const STEPS_OF_CAUSE_MAX = 3;
+
+/** The steps that the preview of a repair lists. */
+export const STEPS_LISTED_MAX = 10;
+
 /** How long the troubles of a cluster are served again, however many pages ask for them. */
 export const SURVEY_GAP_MS = 1_000;
 

@@ -148,8 +148,11 @@ export const WAITING_SHOWN_MAX = 100;
 /** The minimum interval between store queries for waiting workflows to display. Each query loads their journals. */
 export const WAITING_LOAD_INTERVAL_MS = 10_000;
 
-/** The maximum number of distinct step errors in a workflow's row of the `run` table. */
+/** The maximum number of steps, and of further errors of those, in a workflow's row of the `run` table. */
 export const RUN_ERRORS_MAX = 10;
+
+/** The length to which a step's name is truncated in the `run` table, whose indexes limit the size of a tag. */
+export const RUN_STEP_LENGTH_MAX = 100;
 
 /** Above this many pending commands, a workflow's row keeps only the latest error, to avoid a scan per failure. */
 export const RUN_ERRORS_PENDING_MAX = 1_000;
@@ -282,6 +285,9 @@ export const DELAY_MAX_MS: number = 3_653 * 86_400_000;
 
 /** The length to which an undone workflow's error is truncated in the `run` table. The journal keeps all of it. */
 export const RUN_ERROR_LENGTH_MAX = 1_000;
+
+/** How much of that length is taken from the end of the error, where a long one often has its reason. */
+export const RUN_ERROR_END_LENGTH = 200;
 
 /** How long metrics collection waits for queues and schedules: well within the timeout of a scrape. */
 export const METRICS_WAIT_MS = 2_000;

@@ -44,7 +44,7 @@ export const BULK_CHECKS: readonly Check[] = [
       await page.getByText("37 in trouble").waitFor();
       const names = await rows.locator(".who > p:first-child a").allTextContents();
       assertEquals(names, ["20 × mail", "8 × mail", "7 × mail", "2 × mail"]);
-      assertMatch(await rows.nth(1).innerText(), /and 7 other errors/);
+      assertMatch(await rows.nth(1).innerText(), /Cannot send to \w@example.com/);
       assertMatch(await rows.nth(2).innerText(), /4 ×.*reason 17.*3 ×.*reason 18/s);
       await checkLooks(page, "distinct_errors");
       await page.setViewportSize({ width: 375, height: 800 });
@@ -58,6 +58,11 @@ export const BULK_CHECKS: readonly Check[] = [
       await checkLooks(page, "distinct_errors_dialog");
       await press(dialog.locator(".error-count", { hasText: "reason 17" }), "Only these");
       await press(dialog, "All errors");
+      await press(dialog.locator(".error-count", { hasText: "reason 18" }), "Only these");
+      await press(dialog, "Fork instead");
+      await dialog.getByRole("button", { name: "Fork 3 workflows" }).waitFor();
+      await confirm(page, "Back");
+      await press(rows.nth(2), "Rerun all");
       await press(dialog.locator(".error-count", { hasText: "reason 18" }), "Only these");
       await press(dialog, "Rerun 3 workflows");
       await dialog.getByText("Status now: 3 done.").waitFor();

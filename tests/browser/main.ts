@@ -22,6 +22,7 @@ import { LOAD_CHECKS } from "./checks_load.ts";
 import { ON_CALL_CHECKS } from "./checks_on_call.ts";
 import { OPERATOR_CHECKS } from "./checks_operator.ts";
 import { PAGE_CHECKS } from "./checks_page.ts";
+import { PREVIEW_CHECKS } from "./checks_previews.ts";
 import { PROXY_CHECKS } from "./checks_proxy.ts";
 import { QUEUE_CHECKS } from "./checks_queues.ts";
 import { QUICK_START_CHECKS } from "./checks_quick_start.ts";
@@ -50,6 +51,7 @@ const CHROMIUM_CHECKS = [
   ADMIN_CHECKS,
   INCIDENT_CHECKS,
   BULK_CHECKS,
+  PREVIEW_CHECKS,
   QUEUE_CHECKS,
   OPERATOR_CHECKS,
   ON_CALL_CHECKS,

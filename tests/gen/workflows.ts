@@ -48,6 +48,7 @@ await import("../src/workflow/history/retention_test.ts");
 await import("../src/workflow/history/step_idempotency_test.ts");
 await import("../src/workflow/history/versions_test.ts");
 await import("../src/workflow/index/failure_watch_test.ts");
+await import("../src/workflow/index/row_errors_test.ts");
 await import("../src/workflow/journal/actor_cancels_test.ts");
 await import("../src/workflow/journal/children_test.ts");
 await import("../src/workflow/journal/failed_skip_test.ts");

@@ -18,14 +18,15 @@ export const FILTER_OPTIONS: Readonly<Record<string, Option>> = {
   until: { value: "time", help: "Only those started before then" },
   failing: { help: "Only those with a step that is being retried" },
   paused: { help: "Only those that are paused" },
+  step: { value: "name", help: "Only those that are failing or held at this step, or were undone by it" },
   error: { value: "text", help: "Only those whose error contains this text, in any letter case" },
 };
 
 /** The names of those options. */
 export const FILTERS: readonly string[] = Object.keys(FILTER_OPTIONS);
 
-/** Reads and checks the filter. */
-export function filterOf(args: Arguments): Filter {
+/** Reads and checks the filter. `names` are its options, because a command may use one of them for itself. */
+export function filterOf(args: Arguments, names: readonly string[] = FILTERS): Filter {
   const status = args.all("status").flatMap((list) => list.split(",")).map((given) => {
     const known = STATUSES.find((status) => status === given);
     if (known !== undefined) return known;
@@ -46,6 +47,7 @@ export function filterOf(args: Arguments): Filter {
   if (error?.trim() === "") throw new UsageError("--error is blank, and would match nearly any error");
   return {
     error,
+    step: names.includes("step") ? args.text("step") : undefined,
     status: status.length === 0 ? undefined : status,
     tags: Object.fromEntries(tags),
     since,

@@ -35,7 +35,7 @@ export const LIST: Command = {
     "order --status held --db data/shop.db",
     "--service http://localhost:8000/observer/",
     "order --status running,undoing --tag customer=ada --since 2h",
-    "order --failing --count",
+    "order --failing --step charge --count",
     "mail --status undone --error 503 --count",
     "order --all --json | jq -r .key",
   ],
@@ -70,9 +70,11 @@ export function statusText({ status, isFailing, isPaused }: Omit<WorkflowRow, "s
   return [status, isFailing && "failing", isPaused && "paused"].filter(Boolean).join(",");
 }
 
-function detailsText({ error, tags, waits, until }: WorkflowRow): string {
+function detailsText({ error, steps, status, tags, waits, until, isIrreversible }: WorkflowRow): string {
   const wait = waits === "delay" ? `(delayed until ${timeText(until)})` : waits === "queue" && "(waits for its queue)";
-  return [error ?? tagsText(tags), wait].filter(Boolean).join(" ");
+  // The error of an undone workflow names its step itself.
+  const at = status !== "undone" && steps && `${steps.map(label).join(", ")}:`;
+  return [isIrreversible && "(irreversible)", at, error ?? tagsText(tags), wait].filter(Boolean).join(" ");
 }
 
 async function listKinds(args: Arguments, { connect, terminal }: CommandContext): Promise<void> {

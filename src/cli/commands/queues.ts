@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { GroupRow, QueueLimits, QueueRow } from "../../observer/stored/documents.ts";
+import type { GroupRow, OverridesDocument, QueueLimits, QueueRow } from "../../observer/stored/documents.ts";
 import type { Command } from "../command.ts";
 import { type Column, fieldLines, Table } from "../output/table.ts";
 import { durationText, label, periodText, timeText } from "../output/text.ts";
@@ -19,6 +19,8 @@ export const LIMIT_FIELDS: Readonly<Record<string, keyof QueueLimits>> = {
   "group-rate": "groupRate",
 };
 
+type RuledRow = OverridesDocument["groups"][number];
+
 /** The command. */
 export const QUEUES: Command = {
   name: "queues",
@@ -26,16 +28,27 @@ export const QUEUES: Command = {
   summary: "Count the workflows of each queue",
   details: "RUNNING have a slot, and WAITING need one. Under a concurrency, IDLE have begun, and wait for a retry, a " +
     "sleep, a message, a child or an operator. DELAYED are not due yet. With a kind, it also shows the limits, and " +
-    "the groups that are paused, have overrides, or have the most waiting. It needs --service. Groups are shown " +
+    "the groups that are paused, have overrides, or have the most jobs. It needs --service. Groups are shown " +
     "only by an observer with data: true and without hide.",
-  options: { group: { value: "name", help: "Show this group of the kind" } },
+  options: {
+    group: { value: "name", help: "Show this group of the kind" },
+    overrides: { help: "List all groups of the kind that have overrides or are paused" },
+  },
   examples: ["--service http://localhost:8000/observer/", "mail", "mail --group acme"],
   async run(args, { connect, terminal }) {
     const kind = args.operands.length > 0 ? args.kind : undefined;
-    if (kind === undefined) args.refuse(["group"], "without a kind");
-    const queues = await serviceOf(await connect(), "show its queues").queues(kind, args.text("group"));
+    if (kind === undefined) args.refuse(["group", "overrides"], "without a kind");
+    if (args.has("group")) args.refuse(["overrides"], "with --group");
+    const service = serviceOf(await connect(), "show its queues");
+    const queues = await service.queues(kind, args.text("group"));
     if (kind !== undefined && queues.length === 0) {
       throw new Error(`No node hosts ${JSON.stringify(kind)} with a queue`);
+    }
+    if (args.has("overrides")) {
+      const groups = await service.overrides(kind!);
+      if (args.has("json")) return await terminal.printJson(groups);
+      if (groups.length === 0) terminal.note("No group has overrides or is paused.");
+      return await terminal.print(new Table(groupColumns<RuledRow>([]), undefined).lines(groups));
     }
     if (args.has("json")) return await terminal.printJson(queues);
     if (queues.length === 0) terminal.note("No kind of workflow has a queue.");
@@ -43,6 +56,9 @@ export const QUEUES: Command = {
     const columns = queueColumns(queues);
     if (hasOverrides) columns.push({ title: "OVERRIDES", cell: otherOverridesOf });
     await terminal.print(new Table(columns, undefined).lines(queues));
+    for (const { kind, countAgeMs = 0 } of queues) {
+      if (countAgeMs >= 1_000) terminal.note(`The counts of ${label(kind)} are ${durationText(countAgeMs)} old.`);
+    }
     if (kind === undefined) return;
     await terminal.print(detailsOf(queues[0]!, args.has("group")));
     if (queues[0]!.groups === undefined) terminal.note("Groups are left out: the observer has hide, or lacks data.");
@@ -70,11 +86,11 @@ function queueColumns(queues: readonly QueueRow[]): Column<QueueRow>[] {
   ];
 }
 
-function groupColumns(groups: readonly GroupRow[]): Column<GroupRow>[] {
+function groupColumns<Row extends RuledRow>(counts: readonly Column<Row>[]): Column<Row>[] {
   return [
     { title: "GROUP", cell: ({ name }) => label(name) },
     { title: "STATUS", cell: statusOf },
-    ...countColumns(groups),
+    ...counts,
     {
       title: "OVERRIDES",
       cell: ({ overrides = {} }) => overridesText(overrides, (field) => valueText(overrides, field)),
@@ -86,20 +102,22 @@ function detailsOf(queue: QueueRow, isOneGroup: boolean): string[] {
   const limits = fieldLines(Object.entries(LIMIT_FIELDS).map(([option, field]) => [option, limitOf(queue, field)]));
   const { hasGroups, groups = [] } = queue;
   if (hasGroups === false || groups.length === 0) return ["", ...limits];
-  const table = new Table(groupColumns(groups), undefined).lines(groups);
+  const table = new Table(groupColumns<GroupRow>(countColumns(groups)), undefined).lines(groups);
   return ["", ...limits, "", ...table, ...isOneGroup ? [] : unlistedOf(queue)];
 }
 
-/** A paused group that has jobs is in both counts. */
-function unlistedOf({ groups = [], otherGroups = 0, pausedGroups = 0 }: QueueRow): string[] {
+/** A group can be in several of these counts. */
+function unlistedOf({ groups = [], otherGroups = 0, pausedGroups = 0, overriddenGroups = 0 }: QueueRow): string[] {
   const paused = pausedGroups - groups.filter(({ isPaused }) => isPaused).length;
+  const overridden = overriddenGroups - groups.filter(({ overrides }) => overrides).length;
   return [
     ...otherGroups > 0 ? [`and ${otherGroups} more; --group shows any of them`] : [],
-    ...paused > 0 ? [`Paused groups that are not listed: ${paused}`] : [],
+    ...paused > 0 ? [`Paused groups that are not listed: ${paused}; --overrides lists all`] : [],
+    ...overridden > 0 ? [`Groups with overrides that are not listed: ${overridden}; --overrides lists all`] : [],
   ];
 }
 
-function statusOf({ isPaused, pausedUntil }: QueueRow | GroupRow): string {
+function statusOf({ isPaused, pausedUntil }: QueueRow | RuledRow): string {
   if (!isPaused) return "active";
   return pausedUntil === undefined ? "paused" : `paused until ${timeText(pausedUntil)}`;
 }

@@ -11,7 +11,7 @@ import { readJson } from "../json_input.ts";
 import { serviceOf } from "../targets/service.ts";
 import { repairAll } from "./bulk_repair.ts";
 import { addressOf, change, WAIT, type Wording } from "./changes.ts";
-import { FILTER_OPTIONS, FILTERS } from "./filter.ts";
+import { FILTER_OPTIONS, filterOf, FILTERS } from "./filter.ts";
 
 /** What distinguishes one repair from the others. Its `name` is also the observer's action. */
 interface Repair extends Wording, Pick<Command, "summary" | "details" | "examples"> {
@@ -35,9 +35,15 @@ const CANCEL: Repair = {
   summary: "Cancel a workflow, and undo its steps",
   details: "Only steps that have an undo are undone. A step that has started may still take effect. The command " +
     "fails if the workflow does not exist or has ended. With --service, the observer needs control: true.",
-  warning: "Completed steps that have an undo are undone. A step that has started may still take effect.",
+  warning: "Completed steps that have an undo are undone. A failing step that has one may still be tried, and is " +
+    "then undone. A step without an undo that has started may still take effect.",
   options: { ...REASON, wait: { help: "Wait until it is undone or terminated; fail if it has finished first" } },
-  examples: ['order 17 --reason "Out of stock"', "order 17 --wait --timeout 1m", "export --tag tenant=acme"],
+  examples: [
+    'order 17 --reason "Out of stock"',
+    "order 17 --wait --timeout 1m",
+    "order --failing --step charge",
+    "export --tag tenant=acme",
+  ],
   fields: (args) => ({ reason: args.text("reason") }),
 };
 
@@ -228,7 +234,12 @@ function commandOf(repair: Repair): Command {
     summary,
     details: `${details} With filters instead of a key, it counts the workflows that match all of them, and asks ` +
       "before it changes them.",
-    options: { ...options, ...FILTER_OPTIONS, yes: { help: "With filters: do not ask for a confirmation" } },
+    options: {
+      ...options,
+      ...FILTER_OPTIONS,
+      ...options,
+      yes: { help: "With filters: do not ask for a confirmation" },
+    },
     examples,
     run: (args, context) => (args.operands.length > 1 ? repairOne : repairMatching)(repair, args, context),
   };
@@ -237,7 +248,7 @@ function commandOf(repair: Repair): Command {
 async function repairOne(repair: Repair, args: Arguments, context: CommandContext): Promise<void> {
   const { name } = repair;
   const address = addressOf(args);
-  args.refuse(FILTERS, "with a key");
+  args.refuse(filtersOf(repair), "with a key");
   const request = { action: name, ...address, ...await repair.fields?.(args, context) };
   await change(repair, args, context, (target) => {
     // Of the repairs, only a cancel can also go through the inbox of a database.
@@ -249,10 +260,15 @@ async function repairOne(repair: Repair, args: Arguments, context: CommandContex
 async function repairMatching(repair: Repair, args: Arguments, context: CommandContext): Promise<void> {
   const { name, warning } = repair;
   // A key from a variable that is not set must not stand for the whole kind.
-  if (!FILTERS.some((filter) => args.has(filter))) {
+  if (!filtersOf(repair).some((filter) => args.has(filter))) {
     throw new UsageError(`<key> is missing: write cinema ${name} <kind> <key>, or give a filter such as --status`);
   }
   args.refuse(["wait", "id"], "with a filter");
   const request = { action: name, kind: args.kind, ...await repair.fields?.(args, context) };
-  await repairAll(request, warning, args, context);
+  await repairAll(request, filterOf(args, filtersOf(repair)), warning, args, context);
+}
+
+/** The options that select workflows. For `skip`, `--step` names what to skip instead. */
+function filtersOf({ options = {} }: Repair): string[] {
+  return FILTERS.filter((name) => !(name in options));
 }

@@ -107,7 +107,9 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: KindAnd
   const fields = fieldLines([
     name,
     ["Status", statusText(flow) + (flow.isTerminated ? ",terminated" : "")],
-    ["Step", endedAt === undefined && flow.step],
+    // If its code holds a workflow, the step that has begun last is not at fault.
+    [flow.status === "held" && !entries.some(isHeld) ? "Last step" : "Step", endedAt === undefined && flow.step],
+    ["Irreversible", flow.irreversibleStep],
     ["Failed step", flow.failedStep],
     ["Error", flow.error?.split("\n")],
     ["Remedy", flow.status === "held" && adviceFor(flow.error).remedy],
@@ -134,6 +136,10 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: KindAnd
   await terminal.print([...fields, ...tableOf(entryColumns(view), entries, view), ...failures]);
   if (flow.isForgotten) terminal.note("Its history was removed, because it ended long ago.");
   if (entries.length < total) terminal.note(`${entries.length} of ${total} entries are shown: use --from or --full.`);
+}
+
+function isHeld({ status }: ShownHistoryEntry): boolean {
+  return status === "held";
 }
 
 function failedRunLines({ endedAt, error, failedStep, input, messages }: FailedRunRow, view: View): string[] {

@@ -12,7 +12,7 @@ import type { RunStore } from "../../store/runs.ts";
 import { type ExclusiveStore, isLastPage } from "../../store/store.ts";
 import { withTagsRestored } from "../../store/tagged_rows.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
-import { findListedError } from "../../workflow/index/error_search.ts";
+import { findListedErrors } from "../../workflow/index/error_search.ts";
 import { type ListedWorkflow, WorkflowList } from "../../workflow/index/list.ts";
 import { ignore } from "../../actor/spi.ts";
 import type { Excerpt, WorkflowDocument, WorkflowsDocument } from "../../observer/stored/documents.ts";
@@ -62,7 +62,8 @@ export class StoredReader implements StoreReader {
     }
     const asksWaits = withWaits && await this.#hasQueue(kind);
     const workflows = await Promise.all(
-      rows.slice(0, limit).map(async ({ cursor: _, ...row }) => {
+      rows.slice(0, limit).map(async ({ cursor: _, stepErrors, ...listed }) => {
+        const row = { ...listed, steps: stepErrors && [...new Set(stepErrors.map(({ step }) => step))] };
         if (!asksWaits || row.status !== "running") return row;
         const status = await this.#workflows.status(entityIdOf(kind, row.key)).catch(ignore("`show` explains it"));
         return { ...row, waits: status?.waits };
@@ -107,6 +108,7 @@ export class StoredReader implements StoreReader {
     const [newest] = await Array.fromAsync(this.#list(address.kind).list({ limit: 1, partial: true }));
     return {
       ...{ ...address, status, isPaused, isFailing: rest.tries !== undefined, tags, ...rest, ...history },
+      isIrreversible: rest.irreversibleStep !== undefined || undefined,
       hasNewerVersion: (history.version === "0" && newest?.version !== undefined) || undefined,
       input: excerpt(history.input),
       result: excerpt(history.result),
@@ -171,7 +173,8 @@ export class StoredReader implements StoreReader {
     const limit = error === undefined ? page.limit : Infinity;
     for await (const row of this.#list(kind).list({ ...indexed, after: page.after, limit, partial: true })) {
       const readWhole = () => this.#workflows.errors(entityIdOf(kind, row.key));
-      if (error === undefined || await findListedError(row, { error }, readWhole) !== undefined) yield row;
+      const search = { error, step: indexed.step };
+      if (error === undefined || (await findListedErrors(row, search, readWhole)).length > 0) yield row;
     }
   }
 

@@ -29,6 +29,7 @@ export interface Filter {
   readonly until: number | undefined;
   readonly isFailing: true | undefined;
   readonly isPaused: true | undefined;
+  readonly step: string | undefined;
   /** A part of the error's text, in any letter case. */
   readonly error: string | undefined;
 }

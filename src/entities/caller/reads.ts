@@ -29,7 +29,7 @@ import { deletedError, TOMBSTONE_ID } from "../../workflow/history/retention.ts"
 import { statusOf } from "../../workflow/history/status.ts";
 import { summaryOf } from "../../workflow/history/summary.ts";
 import { historyPage, readHistory } from "../../workflow/index/history_pages.ts";
-import { wholeErrorsOf } from "../../workflow/index/run_row.ts";
+import { type StepError, wholeErrorsOf } from "../../workflow/index/row_errors.ts";
 import { Journal } from "../../workflow/journal/journal.ts";
 import { RESULT_POLL } from "./limits.ts";
 
@@ -86,7 +86,7 @@ export class StoredWorkflows {
   }
 
   /** The errors that a list of workflows truncates, in full. */
-  async errors(entityId: string): Promise<string[]> {
+  async errors(entityId: string): Promise<StepError[]> {
     return wholeErrorsOf(await this.#load(entityId));
   }
 

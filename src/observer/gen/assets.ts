@@ -744,6 +744,11 @@ code {
   border-radius: 0;
 }
 
+.pill[data-status="old"] {
+  border-color: currentcolor;
+  color: var(--warn);
+}
+
 .pill[data-status="lost"],
 .pill[data-status="ended"] {
   border-color: currentcolor;
@@ -1654,6 +1659,12 @@ td {
   white-space: nowrap;
 }
 
+/* Names often differ only at their ends, and a phone shows no tooltip. */
+#directory tbody :is(th, td) {
+  overflow-wrap: anywhere;
+  white-space: normal;
+}
+
 th:first-child,
 td:first-child {
   padding-inline-start: 0.875rem;
@@ -2469,13 +2480,13 @@ time .date {
   background: rgb(10 12 24 / 45%);
 }
 
-.repair :is(form, fieldset, .repair-status) {
+.repair :is(form, fieldset, .alternative, .repair-status) {
   display: grid;
   grid-template-columns: minmax(0, 1fr);
   gap: 0.625rem;
 }
 
-.repair :is(fieldset, .repair-status):empty {
+.repair :is(fieldset, .alternative, .repair-status, .error-counts):empty {
   position: absolute;
 }
 
@@ -4918,8 +4929,9 @@ function statusOf({ status, tries }) {
 }
 
 /** @param {WorkflowState} workflow */
-function stepText({ step, done, error, tries }) {
-  const parts = [step ?? "", tries > 0 ? plural(tries, "attempt") : "", \`\${count(done)} done\`];
+function stepText({ status, step, done, error, tries }) {
+  // The code may hold a workflow after the step that has begun last.
+  const parts = [step && status === "held" ? \`at or after \${step}\` : step ?? "", tries > 0 ? plural(tries, "attempt") : "", \`\${count(done)} done\`];
   return [parts.filter(Boolean).join(", "), error ?? ""].filter(Boolean).join("\\n");
 }
 
@@ -5599,8 +5611,12 @@ function drawStrip(cell, { total, status, shards, arrived }) {
 /** The text for an end that has no other reason. */
 const SYSTEM_ENDED = "The system has ended.";
 
+/** Stored data is read every two seconds. Data that is older than this is not called live. */
+const LIVE_MS = 6_000;
+
 /** The status of the page. */
 class Status {
+  #ageMs;
   #pill = byId("connection");
   #text = byId("connection-text");
   #banner = byId("banner");
@@ -5615,6 +5631,11 @@ class Status {
   #isPaused = false;
   /** The parts of the tab's title. */
   #title = { view: "", troubled: 0, name: "", bad: "" };
+
+  /** @param {() => number} ageMs Tells how old the stored data on the page is. */
+  constructor(ageMs) {
+    this.#ageMs = ageMs;
+  }
 
   /** Keeps the ages right while nothing comes. */
   start() {
@@ -5671,7 +5692,9 @@ class Status {
   }
 
   #render() {
-    const shown = this.#isPaused && this.#status === "live" ? "paused" : this.#status;
+    const freshness = this.#ageMs() > LIVE_MS ? "old" : "live";
+    const connected = this.#isPaused ? "paused" : freshness;
+    const shown = this.#status === "live" ? connected : this.#status;
     setAttribute(this.#pill, "data-status", shown);
     setText(this.#text, this.#pillText(shown));
     const banner = this.#bannerTextOf();
@@ -5679,8 +5702,9 @@ class Status {
     if (banner !== "") setText(this.#bannerText, banner);
   }
 
-  /** @param {ConnectionStatus | "paused"} shown */
+  /** @param {ConnectionStatus | "paused" | "old"} shown */
   #pillText(shown) {
+    if (shown === "old") return \`Updated \${span(this.#ageMs())} ago\`;
     if (shown === "paused") return \`Paused for \${span(performance.now() - this.#pausedAt)}\`;
     return { connecting: "Connecting", live: "Live", lost: "Connection lost", ended: "Ended" }[shown];
   }
@@ -6447,7 +6471,8 @@ function rowKeyOf(target) {
  * @typedef {Node | string | false | undefined} Part
  *
  * A view that has been drawn. If it shows counts, \`redraw\` draws it again with those that have arrived since.
- * @typedef {{ title: string, parts: Part[], redraw?: () => Part[] }} Drawing
+ * \`ageMs\` is how old its data was when the server sent it.
+ * @typedef {{ title: string, parts: Part[], redraw?: () => Part[], ageMs?: number }} Drawing
  *
  * Reads what the query names, and draws it.
  * @typedef {(query: URLSearchParams, known: StoredKinds) => Promise<Drawing>} StoredView
@@ -6469,6 +6494,7 @@ const LOOKS = {
   "waiting": ["accent", "idle"],
   "waiting for the queue": ["calm", "idle"],
   "delayed": ["calm", "idle"],
+  "irreversible": ["calm", "chevron"],
   "done": ["good", "up"],
   "active": ["good", "up"],
   "cancelled": ["calm", "close"],
@@ -6781,10 +6807,19 @@ async function* sendRepair(repair, signal) {
   }
 }
 
-/** What went wrong with a request. @param {unknown} error */
-function problemOf(error) {
+/**
+ * What went wrong with a request.
+ * @param {unknown} error
+ * @param {Element} [form] Has the inputs of the request.
+ */
+function problemOf(error, form) {
   if (error instanceof TypeError) return \`The server cannot be reached (\${error.message}).\`;
-  return error instanceof Error ? error.message : \`\${error}\`;
+  const text = error instanceof Error ? error.message : \`\${error}\`;
+  // The routes name their parameters, whereas the operator knows the labels of the inputs.
+  return text.replace(/: confirm with "count": \\d+$/, ".").replace(/^"(\\w+)"/, (quoted, name) => {
+    const label = form?.querySelector(\`label:has(> [name="\${name}"]) > span\`)?.textContent;
+    return label ? \`"\${label.replace(/ \\(.*/, "")}"\` : quoted;
+  });
 }
 
 /** @param {Response} response */
@@ -6860,7 +6895,7 @@ function drawValue(value) {
 
 // error_counts.js
 /**
- * The distinct errors of a group of workflows or actors, with their counts.
+ * The distinct errors and steps of a group of workflows or actors, with their counts.
  * @module
  */
 
@@ -6877,6 +6912,18 @@ function drawErrorCounts({ errors = [], distinctErrors = 0 }, choose) {
   );
   const rest = distinctErrors - shown.length;
   return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", \`and \${plural(rest, "other error")}\`));
+}
+
+/**
+ * @param {CountDocument} counted
+ * @param {(step: string) => Part} choose Draws the control that selects the workflows at one step.
+ */
+function drawStepCounts({ steps = [], distinctSteps = 0 }, choose) {
+  const rows = steps.map(({ step, count: n }) =>
+    box("div", "error-count", box("strong", "", \`\${count(n)} ×\`), box("div", "lines", \`at the step "\${step}"\`), choose(step))
+  );
+  const rest = distinctSteps - steps.length;
+  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", \`and \${plural(rest, "other step")}\`));
 }
 
 // repair_dialog.js
@@ -6901,6 +6948,9 @@ function drawErrorCounts({ errors = [], distinctErrors = 0 }, choose) {
  * @property {(typed: Record<string, string>) => Promise<Preview>} [preview] Reads what the inputs would do. The first
  *   confirmation shows that, and the second makes the repair.
  * @property {URLSearchParams} [filter] The workflows, if it is for all that match.
+ * @property {(filter: URLSearchParams | undefined) => Part[]} [alternative] Offers another repair of the same
+ *   workflows. It gets the filter as the operator has narrowed it.
+ * @property {URLSearchParams | undefined} [narrowed] The part of the \`filter\` that is chosen at first.
  * @property {boolean} [isFinal] Whether it cannot be taken back.
  * @property {(body: Record<string, unknown>) => void} [done] Called when it has been made.
  */
@@ -6935,16 +6985,15 @@ class RepairDialog {
   #title = html("h2", { id: "repair-title" });
   #effect = html("p");
   #fields = html("fieldset");
+  #alternative = box("div", "alternative");
   #status = html("div", { role: "status", class: "repair-status" });
   #back = actionButton("Back", () => this.#isRunning ? this.#stop.abort() : this.#dialog.close());
   #confirm;
   #isRunning = false;
-  /** The repair's filter, which the operator can narrow to one error. @type {URLSearchParams | undefined} */
+  /** The repair's filter, which the operator can narrow to one error or step. @type {URLSearchParams | undefined} */
   #filter;
-  /** How many workflows match the filter. @type {number | undefined} */
-  #count;
-  /** Workflows that start after the count are not among those that were confirmed. @type {number | undefined} */
-  #countedAt;
+  /** What the operator confirms. @type {CountDocument | undefined} */
+  #counted;
   /** What is shown for the present inputs. @type {Preview | undefined} */
   #preview;
 
@@ -6953,7 +7002,7 @@ class RepairDialog {
     this.#repair = repair;
     const { verb, subject, effect, warning, fields = [], isFinal } = repair;
     this.#confirm = box("button", isFinal ? "danger" : "primary", repair.confirm ?? verb);
-    this.#fields.append(...present([warning !== undefined && box("p", "reason warn", warning), ...fields]));
+    this.#fields.append(...present([warning !== undefined && box("p", "reason warn", warning), ...fields, repair.alternative && this.#alternative]));
     this.#title.append(\`\${verb} \`, html("bdi", {}, subject), "?");
     const buttons = box("div", "actions", this.#back, this.#confirm);
     this.#effect.append(repair.filter === undefined ? effect : \`For each of them: \${effect}\`);
@@ -6982,7 +7031,13 @@ class RepairDialog {
     });
     document.body.append(this.#dialog);
     this.#dialog.showModal();
-    if (this.#repair.filter !== undefined) this.#countMatches(this.#repair.filter);
+    const { filter, narrowed = filter } = this.#repair;
+    if (narrowed === undefined) this.#offerAlternative();
+    else this.#countMatches(narrowed);
+  }
+
+  #offerAlternative() {
+    this.#alternative.replaceChildren(...present(this.#repair.alternative?.(this.#filter) ?? []));
   }
 
   /**
@@ -6991,19 +7046,25 @@ class RepairDialog {
    */
   async #countMatches(filter, ...problems) {
     this.#filter = filter;
+    this.#offerAlternative();
     this.#confirm.disabled = true;
     this.#status.replaceChildren("Counting…");
     try {
-      const { count: matches, at, untagged = 0, ...errors } = await readRoute("count", filter);
-      [this.#count, this.#countedAt] = [matches, at];
+      /** @type {CountDocument} */
+      const counted = await readRoute("count", queryOf({ details: "true" }, filter));
+      this.#counted = counted;
+      const { count: matches, untagged = 0, distinctSteps = 0, distinctErrors = 0 } = counted;
+      const exempt = this.#repair.body["action"] === "cancel" ? counted.irreversible ?? 0 : 0;
       this.#status.replaceChildren(
         ...problems,
         html("strong", {}, \`\${plural(matches, "workflow matches", "workflows match")}.\`),
         untagged === 0 ? "" : \` Not included: \${plural(untagged, "workflow")} with no tags yet, such as queued ones.\`,
-        this.#drawErrors(filter, errors),
+        exempt === 0 ? "" : box("p", "", \`\${count(exempt)} of them cannot be cancelled: an irreversible step has begun.\`),
+        drawStepCounts(counted, (step) => this.#narrowButton(filter, "step", step, distinctSteps)),
+        drawErrorCounts(counted, ({ errorId }) => this.#narrowButton(filter, "errorId", errorId, distinctErrors)),
       );
-      setText(this.#confirm, \`\${this.#repair.verb} \${plural(matches, "workflow")}\`);
-      this.#confirm.disabled = matches === 0;
+      setText(this.#confirm, \`\${this.#repair.verb} \${plural(matches - exempt, "workflow")}\`);
+      this.#confirm.disabled = matches === exempt;
     } catch (error) {
       this.#status.replaceChildren(errorBlock({ error: problemOf(error) }));
     }
@@ -7011,16 +7072,17 @@ class RepairDialog {
 
   /**
    * @param {URLSearchParams} filter
-   * @param {Partial<DistinctErrors>} errors
+   * @param {"step" | "errorId"} name
+   * @param {string} value
+   * @param {number} choices How many values the workflows have.
    */
-  #drawErrors(filter, errors) {
-    const { filter: whole = filter } = this.#repair;
-    if (!errors.distinctErrors) return "";
-    return drawErrorCounts(errors, ({ errorId }) => {
-      if (filter !== whole) return actionButton("All errors", () => this.#countMatches(whole));
-      const narrowed = queryOf({ errorId }, filter);
-      return errors.distinctErrors !== 1 && actionButton("Only these", () => this.#countMatches(narrowed));
-    });
+  #narrowButton(filter, name, value, choices) {
+    if (this.#repair.filter?.has(name)) return false;
+    if (!filter.has(name)) {
+      return choices > 1 && actionButton("Only these", () => this.#countMatches(queryOf({ [name]: value }, filter)));
+    }
+    const widen = () => this.#countMatches(queryOf({ [name]: undefined }, filter));
+    return actionButton(name === "step" ? "All steps" : "All errors", widen);
   }
 
   /** @param {NonNullable<Repair["preview"]>} read */
@@ -7030,7 +7092,7 @@ class RepairDialog {
     try {
       this.#setPreview(await read(typed));
     } catch (error) {
-      this.#status.replaceChildren(errorBlock({ error: problemOf(error) }));
+      this.#status.replaceChildren(errorBlock({ error: problemOf(error, this.#form) }));
     }
     this.#confirm.disabled = this.#fields.disabled = false;
     this.#back.focus();
@@ -7054,7 +7116,7 @@ class RepairDialog {
     ) => [name, name === "result" ? parseJson(\`\${value}\`, "The result") : value]);
     const names = [...filter?.keys() ?? []].filter((name) => name !== "kind");
     const given = Object.fromEntries(names.map((name) => [name, filter?.getAll(name)]));
-    const many = filter && { filter: { until: this.#countedAt, ...given }, count: this.#count };
+    const many = filter && { filter: given, count: this.#counted?.count, seenAt: this.#counted?.seenAt };
     const isVoid = new FormData(this.#form).get("result") === "" || undefined;
     return { ...body, ...Object.fromEntries(fields), isVoid, ...many };
   }
@@ -7072,7 +7134,7 @@ class RepairDialog {
     } catch (error) {
       const problem = this.#stop.signal.aborted
         ? \`Stopped\${this.#shareOf(progress)}. Changes that were in progress may still take effect.\`
-        : problemOf(error);
+        : problemOf(error, this.#form);
       if (progress === undefined) this.#status.replaceChildren();
       this.#status.append(errorBlock({ error: problem }));
     }
@@ -7093,8 +7155,8 @@ class RepairDialog {
 
   /** How many of several workflows were handled. @param {RepairProgress | undefined} progress */
   #shareOf(progress) {
-    if (this.#count === undefined) return "";
-    const { changed = 0, unchanged = 0, failed = 0, total = this.#count } = progress ?? {};
+    if (this.#counted === undefined) return "";
+    const { changed = 0, unchanged = 0, failed = 0, total = this.#counted.count } = progress ?? {};
     return \`, \${count(changed + unchanged + failed)} of \${count(total)}\`;
   }
 
@@ -7105,9 +7167,9 @@ class RepairDialog {
   }
 
   /** @param {RepairProgress} progress */
-  #showProgress(
-    { total, changed, unchanged, failed, errors, isOver, held = 0, paused = 0, holds = [], statuses = {} },
-  ) {
+  #showProgress(progress) {
+    const { total, changed, unchanged, failed, errors, isOver, spared = [], hint } = progress;
+    const { held = 0, paused = 0, holds = [], statuses = {} } = progress;
     const remedies = holds.map(({ key, error, remedy }) =>
       box("div", "hold", errorBlock({ error: \`\${key}: \${error}\` }), box("p", "", remedy))
     );
@@ -7119,7 +7181,7 @@ class RepairDialog {
     const counts = [
       (changed > held || held === 0) && \`\${count(changed - held)} changed\`,
       held > 0 && \`\${count(held)} held\`,
-      unchanged > 0 && \`\${count(unchanged)} unchanged, because the action does not apply to them\`,
+      unchanged > 0 && \`\${count(unchanged)} unchanged\`,
       failed > 0 && \`\${count(failed)} failed\`,
     ];
     this.#status.replaceChildren(
@@ -7127,6 +7189,8 @@ class RepairDialog {
       html("p", {}, \`\${isOver ? "Finished" : \`\${count(handled)} of \${count(total)}\`}: \${present(counts).join(", ")}.\`),
       now.length === 0 || held === changed ? "" : html("p", {}, \`Status now: \${now.join(", ")}.\`),
       paused === 0 ? "" : html("p", {}, \`\${plural(paused, "workflow is", "workflows are")} paused. \${UNTIL_RESUMED}\`),
+      ...spared.map((one) => drawSpared(\`\${this.#repair.body["kind"]}\`, one)),
+      hint === undefined ? "" : html("p", {}, hint),
       ...remedies,
       ...errors.map(({ key, error }) => errorBlock({ error: \`\${key}: \${error}\` })),
     );
@@ -7148,6 +7212,15 @@ class RepairDialog {
     setTimeout(() => toast.remove(), TOAST_MS);
     done?.(body);
   }
+}
+
+/**
+ * @param {string} kind
+ * @param {SparedWorkflows} spared
+ */
+function drawSpared(kind, { reason, count: total, keys }) {
+  const links = keys.flatMap((key, at) => [at === 0 ? ": " : ", ", linkTo("workflow", { kind, key }, key)]);
+  return box("p", "", \`\${count(total)} left alone (\${reason})\`, ...links, keys.length > 0 && total > keys.length && ", …");
 }
 
 /** How a repair has ended, for the title of its dialog. @param {RepairProgress | undefined} progress */
@@ -7216,7 +7289,8 @@ const WORKFLOW_REPAIRS = {
     confirm: "Cancel workflow",
     effect: "The workflow is cancelled, and so are the children that only it is waiting for, except in a " +
       "shield. Completed steps that have an undo are undone in reverse order.",
-    warning: "A step that has started may still take effect. If it has no undo, that effect stays.",
+    warning: "A step that has started may still take effect, and a failing one may still be tried. It is then " +
+      "undone. If it has no undo, its effect stays.",
     isFinal: true,
   },
   terminate: {
@@ -7259,8 +7333,9 @@ const WITHOUT_MATCHING_CODE = {
 };
 
 /**
- * One workflow, or all that match a filter, which \`subject\` then puts into words.
- * @typedef {{ kind: string, key: string } | { kind: string, filter: URLSearchParams, subject: string }} Workflows
+ * One workflow as it was at the time \`seenAt\`, or all that match a filter, which \`subject\` then puts into words.
+ * @typedef {Pick<WorkflowDocument, "kind" | "key" | "seenAt">} OneWorkflow
+ * @typedef {OneWorkflow | { kind: string, filter: URLSearchParams, subject: string }} Workflows
  */
 
 /**
@@ -7272,6 +7347,8 @@ const WITHOUT_MATCHING_CODE = {
  * @property {string | undefined} [warning] The main danger, if it depends on the workflow.
  * @property {HoldAdvice | undefined} [advice] What helps the workflow, or one of the workflows, if it is held.
  * @property {Part[]} [notes] The other caveats that apply.
+ * @property {Repair["alternative"]} [alternative]
+ * @property {Repair["narrowed"]} [narrowed]
  */
 
 /**
@@ -7281,10 +7358,10 @@ const WITHOUT_MATCHING_CODE = {
  * @param {ButtonOptions} [options]
  */
 function workflowButton(action, target, options = {}) {
-  const { label, isPrimary, warning, advice, notes = [] } = options;
+  const { label, isPrimary, warning, advice, alternative, narrowed, notes = [] } = options;
   const { kind } = target;
   const repair = WORKFLOW_REPAIRS[action];
-  const key = "key" in target ? target.key : undefined;
+  const { key, seenAt } = "key" in target ? target : {};
   const which = "key" in target ? { subject: \`\${kind}/\${key}\` } : { subject: target.subject, filter: target.filter };
   const verb = (key === undefined ? VERBS_FOR_MANY[action] : undefined) ?? repair.verb;
   const subject = action.startsWith("skip") && key !== undefined ? \`of \${which.subject}\` : which.subject;
@@ -7302,7 +7379,9 @@ function workflowButton(action, target, options = {}) {
       verb,
       subject,
       done,
-      body: action === "skipUndo" ? { action: "skip", isUndo: true, kind, key } : { action, kind, key },
+      narrowed,
+      ...alternative && { alternative },
+      body: { ...action === "skipUndo" ? { action: "skip", isUndo: true } : { action }, kind, key, seenAt },
       fields: [...notes, ...fieldsOf(action, key, options)],
     });
   return actionButton(
@@ -7327,6 +7406,11 @@ function textsWithoutMatchingCode(action, isMany, { remedy }) {
 /** Whether a filter selects by error. @param {URLSearchParams} filter */
 function searchesErrors(filter) {
   return ["error", "cause", "errorId", "failedSince"].some((name) => filter.has(name));
+}
+
+/** Whether a workflow is held by its code, so that it has no step to skip. @param {WorkflowDocument} workflow */
+function isHeldByCode({ status, entries }) {
+  return status === "held" && !entries.some((entry) => entry.status === "held");
 }
 
 /**
@@ -7368,10 +7452,13 @@ function rerunButton(target, { control }, { step, note } = {}) {
   const isWide = "filter" in target && !searchesErrors(target.filter);
   const caveat = "Refused, cancelled and terminated workflows count as undone too, so filter by the error. ";
   const notes = [box("p", "", isWide && caveat, advice), note];
-  const fork = workflowButton("fork", target, { step, label: "Fork instead", needsStep: true, notes });
-  fork.addEventListener("click", () => fork.closest("dialog")?.close(), { capture: true });
-  const offer = control ? [box("p", "", "A fork can keep the steps that were not undone."), box("p", "", fork)] : [];
-  return workflowButton("rerun", target, { notes: [...notes, ...offer] });
+  /** @type {Repair["alternative"]} */
+  const alternative = (narrowed) => {
+    const fork = workflowButton("fork", target, { step, label: "Fork instead", needsStep: true, notes, narrowed });
+    fork.addEventListener("click", () => fork.closest("dialog")?.close(), { capture: true });
+    return [box("p", "", "A fork can keep the steps that were not undone."), box("p", "", fork)];
+  };
+  return workflowButton("rerun", target, { notes, alternative: control ? alternative : undefined });
 }
 
 /**
@@ -7380,10 +7467,10 @@ function rerunButton(target, { control }, { step, note } = {}) {
  * @param {WorkflowDocument} workflow
  * @param {ShownHistoryEntry} [sleep]
  */
-function wakeButton({ kind, key, status, isPaused, entries, total }, sleep) {
+function wakeButton({ kind, key, seenAt, status, isPaused, entries, total }, sleep) {
   if (isPaused || status === "held") return false;
   // The name makes a repeated request harmless, because it cannot end the next wait.
-  const body = { action: "wake", kind, key, name: sleep?.name ?? "delay" };
+  const body = { action: "wake", kind, key, seenAt, name: sleep?.name ?? "delay" };
   if (sleep === undefined) {
     const effect = "The start delay ends now. If the kind has a queue, the workflow then waits for its turn there.";
     const news = () => \`Ended the delay of \${kind}/\${key}\`;
@@ -7968,6 +8055,11 @@ function drawSlowQueue({ kind, waiting, oldestMs, isPaused }) {
   return keyed(\`queue \${kind}\`, row);
 }
 
+/** @param {TroubleGroup} group */
+function irreversibleText({ count: total, irreversible = 0 }) {
+  return \`\${irreversible < total ? \`\${count(irreversible)} of them \` : ""}cannot be cancelled: an irreversible step has begun\`;
+}
+
 /** These cannot be opened or repaired. @param {TroubleGroup} group */
 function drawWithoutLinks({ source, kind, error, some, count: total }) {
   const [who, how] = source === "inbox"
@@ -7990,15 +8082,17 @@ function drawGroup(group, known, undone) {
   const { key = "", id } = some[0] ?? {};
   const isWorkflow = source in FILTERS;
   const view = isWorkflow ? "workflow" : "actor";
-  const filter = queryOf({ kind, cause, failedSince: isoOf(group.failedSince) }, new URLSearchParams(FILTERS[source]));
+  const selected = { kind, cause, step: cause && name, failedSince: isoOf(group.failedSince) };
+  const filter = queryOf(selected, new URLSearchParams(FILTERS[source]));
   const isMany = group.count > 1;
-  const href = isMany && isWorkflow && (control || data)
-    ? addressOf("workflows", {}, filter)
-    : addressOf(view, { kind, key });
+  const opensList = isMany && isWorkflow && (control || data);
+  const href = opensList ? addressOf("workflows", {}, filter) : addressOf(view, { kind, key });
+  // No filter selects only the rare causes, so their row leads to a longer list.
+  const opensAll = opensList && cause === undefined;
   const who = isMany ? \`\${count(group.count)} × \${kind}\` : \`\${kind}/\${key}\`;
   const what = {
-    held: name === "" ? "held" : \`held at or after the step "\${name}"\`,
-    failing: \`step "\${name}" is failing\`,
+    held: name === "" ? "held" : \`held at the step "\${name}"\`,
+    failing: name === "" ? "failing" : \`step "\${name}" is failing\`,
     failed: FAILED_RECENTLY,
     state: "its data cannot be read",
     timer: \`timer "\${name}" is failing\`,
@@ -8010,8 +8104,8 @@ function drawGroup(group, known, undone) {
   const origin = !isMany && parent && box("p", "some soft", "child of", linkTo("workflow", parent));
   const how = source === "failed" ? "have recently failed" : \`are \${source}\`;
   const target = isMany
-    ? { kind, filter, subject: \`all workflows of \${kind} that \${how} for this cause\` }
-    : { kind, key };
+    ? { kind, filter, subject: \`all workflows of \${kind} that \${how} for this cause\${name && \` at the step "\${name}"\`}\` }
+    : { kind, key, seenAt: group.failedSince };
   // A single workflow has its repairs in its own view.
   const canRetryAll = cause !== undefined && isWorkflow && isMany && source !== "failed" && !advice?.needsOtherCode;
   const isOneDelivery = cause !== undefined && !isWorkflow && !isMany && id !== undefined;
@@ -8033,10 +8127,11 @@ function drawGroup(group, known, undone) {
       box(
         "p",
         "",
-        html("a", { href, dir: "auto" }, who),
+        opensAll ? box("strong", "", who) : html("a", { href, dir: "auto" }, who),
         " ",
         box("span", "soft", cause === undefined ? "with other errors, for example" : what),
       ),
+      group.irreversible !== undefined && box("p", "some soft", irreversibleText(group)),
       others,
       origin,
     ),
@@ -8047,7 +8142,9 @@ function drawGroup(group, known, undone) {
       ...control ? buttons : [],
       admin && source === "failed" && cause !== undefined &&
         rerunButton(target, known, { note: isMany && undone && earlierNote(undone, known) }),
-      html("a", { href, class: "open", "aria-label": \`Open \${who}\` }, "Open"),
+      opensAll
+        ? html("a", { href, class: "open" }, \`Open all \${source}\`)
+        : html("a", { href, class: "open", "aria-label": \`Open \${who}\` }, "Open"),
     ),
   );
 }
@@ -8110,12 +8207,13 @@ function sendButton({ kind, key }, { type, match, isPrimary } = {}) {
  * There is no button before the schedule's first date, because only past times can be backfilled.
  * @param {string} kind
  * @param {string} schedule
- * @param {{ from: number | undefined, until: number | undefined }} dates Those of the schedule.
+ * @param {{ from: number | undefined, until: number | undefined, timeZone: string }} dates Those of the schedule.
  * @param {number} now
  */
-function backfillButton(kind, schedule, { from = -Infinity, until = Infinity }, now) {
+function backfillButton(kind, schedule, { from = -Infinity, until = Infinity, timeZone }, now) {
   if (from > now) return false;
-  const [first, last] = [from, until].map((at) => Number.isFinite(at) ? new Date(at).toJSON() : undefined);
+  const format = new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "medium", timeZone });
+  const [first, last] = [from, until].map((at) => Number.isFinite(at) ? format.format(at) : undefined);
   const bounds = present([first && \`from \${first}\`, last && \`until \${last}\`]);
   const isOver = until < now;
   const example = (isOver ? last : first) ?? "2026-12-24 06:00, or 7d for 7 days ago";
@@ -8125,7 +8223,8 @@ function backfillButton(kind, schedule, { from = -Infinity, until = Infinity }, 
       confirm: "Show the times",
       subject: \`the schedule \${schedule}\`,
       effect: "Starts a run for each scheduled time in this range that has no stored workflow, up to 1,000. Both " +
-        "ends are included, and a date without a time is its whole day. Dates are in UTC unless they have an offset, such as +01:00.",
+        "ends are included, and a date without a time is its whole day. " +
+        \`Dates are in \${timeZone}, the schedule's time zone, unless they have an offset, such as +01:00.\`,
       warning:
         "Runs that were deleted, by hand or by the option keep, are repeated. Choose only times that were missed.",
       body: { action: "backfill", kind, schedule },
@@ -8145,16 +8244,17 @@ function backfillButton(kind, schedule, { from = -Infinity, until = Infinity }, 
 }
 
 /** @param {BackfillDocument} backfill */
-function previewOf({ from, to, times, timeZone, next, warning }) {
+function previewOf({ from, to, times, newTimes, timeZone, next, warning }) {
   const [nextDate] = datesIn(next === undefined ? [] : [next], timeZone);
+  const isNew = times.map((at) => newTimes.includes(at));
   const scheduled = plural(times.length, "scheduled time");
   return {
-    confirm: \`Backfill \${plural(times.length, "time")}\`,
+    confirm: \`Backfill \${plural(newTimes.length, "time")}\`,
     // An age such as "7d" would mean another range by the time of the confirmation.
     body: { from: new Date(from).toJSON(), to: new Date(to).toJSON() },
     parts: [
-      box("strong", "", \`The range has \${scheduled}:\`),
-      runList(datesIn(times, timeZone)),
+      box("strong", "", \`The range has \${scheduled}, of which \${plural(newTimes.length, "is", "are")} new:\`),
+      runList(datesIn(times, timeZone).map((date, at) => isNew[at] ? date : \`\${date} (has a run)\`)),
       warning !== undefined && box("p", "reason warn", \`\${warning} The next regular run is due on \${nextDate}.\`),
     ],
   };
@@ -8224,7 +8324,7 @@ const OVERDUE_MS = 60_000;
 async function schedulesView(query, known) {
   /** @type {SchedulesDocument} */
   const { schedules, next, hint } = await readRoute("schedules", query);
-  const empty = nothingFound("There are no schedules.", hint);
+  const empty = nothingFound(query.size === 0 ? "There are no schedules." : "No schedule matches.", hint);
   const table = listing(schedules, { keyOf: ({ kind, name }) => \`\${kind}/\${name}\`, empty }, {
     "Schedule": ({ name }) => box("strong", "", html("bdi", {}, name)),
     "Workflow": ({ kind, isUnhosted }) => isUnhosted ? [kind, " ", box("span", "soft", "no node hosts it")] : kind,
@@ -8246,13 +8346,13 @@ async function schedulesView(query, known) {
     "Waiting": schedules.some(({ waiting }) => waiting > 0) && (({ waiting }) => count(waiting)),
     "Skipped": ({ skipped }) => count(skipped),
     "Actions": (known.control || known.admin) &&
-      (({ kind, name, isPaused, isEnded, from, until, ...runs }) =>
+      (({ kind, name, isPaused, isEnded, from, until, timeZone, ...runs }) =>
         box(
           "div",
           "actions",
           known.control && !isEnded && scheduleButton(isPaused ? "resume" : "pause", kind, name),
           known.control && scheduleButton("trigger", kind, name),
-          known.admin && backfillButton(kind, name, { from, until }, known.at),
+          known.admin && backfillButton(kind, name, { from, until, timeZone }, known.at),
           known.admin && deleteScheduleButton(kind, name, runs),
         )),
   });
@@ -8262,7 +8362,11 @@ async function schedulesView(query, known) {
   ];
   const parts = [
     viewHead(["Schedules"], [readOnlyNote(known)]),
-    filterForm(field("Name begins with", { name: "prefix", value: query.get("prefix") ?? "" })),
+    filterForm(
+      // Only the pages of a long list have a kind, so a new filter searches all kinds again.
+      html("input", { type: "hidden", name: "kind" }),
+      field("Name begins with", { name: "prefix", value: query.get("prefix") ?? "" }),
+    ),
     card(query.get("kind") ?? "All kinds", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
   ];
   return { title: "Schedules", parts };
@@ -8313,7 +8417,7 @@ async function projectionsView(_query, known) {
 
 /** How long a view waits for its counts, so that fast ones appear together with it. */
 const TALLY_WAIT_MS = 400;
-/** A slow count of workflows is repeated after this multiple of its time. */
+/** A count of workflows that is slow twice in a row is repeated after this multiple of its time. */
 const TALLY_PAUSE_FACTOR = 50;
 /** Counts that are kept: those of the last few filters, and of the queues. */
 const TALLIES_MAX = 256;
@@ -8322,11 +8426,28 @@ const TALLIES_MAX = 256;
 const TALLIES = new EventTarget();
 
 /**
- * The latest responses, by route and query.
- * @type {Map<string, { response?: Partial<CountDocument & { queues: QueueRow[] }>, staleAt: number }>}
+ * The latest response to one query. Times are those of \`performance.now()\`.
+ * @typedef {object} Tally
+ * @property {Partial<CountDocument & { queues: QueueRow[] }>} [response]
+ * @property {number} readAt When the request for that response was made.
+ * @property {number} tookMs
+ * @property {number} staleAt When it is read again.
  */
+
+/** By route and query. @type {Map<string, Tally>} */
 const tallies = new Map();
-REPAIRS.addEventListener("repaired", () => tallies.clear());
+/** Those that the present view has asked for. @type {Set<Tally>} */
+const shown = new Set();
+addEventListener("hashchange", () => shown.clear());
+REPAIRS.addEventListener("repaired", () => {
+  tallies.clear();
+  shown.clear();
+});
+
+/** When the oldest count of the present view was read. */
+function countedAt() {
+  return Math.min(...Array.from(shown, ({ readAt, response }) => readAt - (response?.queues?.[0]?.countAgeMs ?? 0)));
+}
 
 /** How many workflows match a filter; undefined while that is not known. @param {URLSearchParams} filter */
 function tallyOf(filter) {
@@ -8355,7 +8476,8 @@ function countQueue(kind) {
  */
 async function readTally(route, query, pauseFactor) {
   const id = \`\${route}?\${query}\`;
-  const tally = tallies.get(id) ?? { staleAt: 0 };
+  const tally = tallies.get(id) ?? { readAt: Infinity, tookMs: 0, staleAt: 0 };
+  shown.add(tally);
   tallies.delete(id);
   tallies.set(id, tally);
   if (tallies.size > TALLIES_MAX) tallies.delete(tallies.keys().next().value ?? "");
@@ -8365,7 +8487,9 @@ async function readTally(route, query, pauseFactor) {
   let isLate = false;
   // If the filter is wrong or the store is away, the list says so.
   const read = readRoute(route, query).catch(() => ({})).then((response) => {
-    Object.assign(tally, { response, staleAt: isLate ? start + (performance.now() - start) * pauseFactor : 0 });
+    const tookMs = performance.now() - start;
+    const staleAt = isLate ? start + Math.min(tookMs, tally.tookMs) * pauseFactor : 0;
+    Object.assign(tally, { response, readAt: start, tookMs, staleAt });
     if (isLate) TALLIES.dispatchEvent(new Event("counted"));
   });
   await Promise.race([read, new Promise((resolve) => setTimeout(resolve, TALLY_WAIT_MS))]);
@@ -8384,27 +8508,28 @@ async function readTally(route, query, pauseFactor) {
  * @param {TroublesDocument} troubles
  * @param {StoredKinds} known
  */
-function drawJobs({ failed = [], recentFailures, undone }, { kinds, control, data }) {
+function drawJobs({ recentFailures, undone }, { kinds, control, data }) {
   const mayList = control || data;
   const rows = kinds.filter(({ type }) => type === "workflow").map(({ name: kind, hasQueue }) => ({
     kind,
     hasQueue,
     queue: queueOf(kind),
-    undone: mayList ? undone.find((one) => one.kind === kind) : undefined,
-    failed: failed.find((one) => one.kind === kind)?.count ?? 0,
-  })).filter(({ hasQueue, failed, undone }) => hasQueue || failed || undone?.count);
+    undone: undone.find((one) => one.kind === kind),
+  })).filter(({ hasQueue, undone }) => hasQueue || (mayList ? undone?.count : undone?.failed));
   if (rows.length === 0) return [];
   const hasQueues = rows.some(({ hasQueue }) => hasQueue);
   const title = html("h2", { id: "jobs-title", title: hintOf("Jobs") }, "Jobs");
   return [
-    box("header", "panel-head", title, box("p", "note", "failures are counted since each node started")),
+    box("header", "panel-head", title, box("p", "note", "failed jobs are among the undone")),
     listing(rows, { keyOf: ({ kind }) => kind, empty: "" }, {
       Kind: ({ kind }) => html("bdi", {}, kind),
       Running: hasQueues && (({ queue }) => queue === undefined ? "–" : count(queue.running)),
       Waiting: hasQueues && (({ kind, queue }) => countLink(queue?.waiting, addressOf("queues", { kind }))),
       Delayed: rows.some(({ queue }) => queue?.delayed) && (({ queue }) => queue ? count(queue.delayed ?? 0) : "–"),
-      Failed: ({ kind, failed }) =>
-        box("span", failed > 0 && recentFailures.some((one) => one.kind === kind) ? "tally bad" : "", count(failed)),
+      Failed: ({ kind, undone }) => {
+        const tone = recentFailures.some((one) => one.kind === kind) ? "tally bad" : "";
+        return undone === undefined ? "–" : box("span", tone, count(undone.failed) + (undone.isPartial ? "+" : ""));
+      },
       Undone: mayList &&
         (({ kind, undone }) =>
           countLink(undone?.count, addressOf("workflows", { kind, status: "undone" }), undone?.isPartial)),
@@ -8678,9 +8803,14 @@ function groupLimitsButton(queue, row) {
   return actionButton("Limits", open);
 }
 
+/** How many unfinished jobs a group has. @param {GroupRow} group */
+function jobCountOf({ running, idle = 0, waiting, delayed = 0 }) {
+  return running + idle + waiting + delayed;
+}
+
 /** Any name can be paused or limited, so a misspelt one must stand out. @param {GroupRow | undefined} group */
 function noJobsNote(group) {
-  if (group === undefined || group.running + (group.idle ?? 0) + group.waiting + (group.delayed ?? 0) > 0) return false;
+  if (group === undefined || jobCountOf(group) > 0) return false;
   return box("p", "reason warn", "This group has no jobs. Check the spelling and the letter case of its name.");
 }
 
@@ -8704,7 +8834,22 @@ async function queuesView(query, known) {
   const empty = queues.length === 0 && box("p", "soft", "No kind of workflow has a queue.");
   const note = queues.length > 0 && !known.admin &&
     box("p", "soft", "To pause or limit a queue, pass ", box("code", "", "admin: true"), " to the observer.");
-  return { title: "Queues", parts: [viewHead(["Queues"], [note]), ...cards, empty] };
+  const ageMs = Math.max(0, ...queues.map(({ countAgeMs = 0 }) => countAgeMs));
+  return { title: "Queues", ageMs, parts: [viewHead(["Queues"], [note]), ...cards, empty] };
+}
+
+/** All groups of one queue that have limits of their own, or are paused. @type {StoredView} */
+async function overridesView(query, { at }) {
+  /** @type {OverridesDocument} */
+  const { groups, next } = await readRoute("overrides", query);
+  const kind = query.get("kind") ?? "";
+  const table = listing(groups, { keyOf: ({ name }) => name, empty: "No group has its own limits, or is paused." }, {
+    "Group": ({ name }) => html("a", { href: addressOf("queues", { kind, group: name }), dir: "auto" }, name),
+    "Status": (group) => drawPause(group, at),
+    "Own limits": ownLimitsText,
+  });
+  const title = "Groups that have their own limits, or are paused";
+  return { title, parts: [viewHead([title]), card(kind, [], table, pager(query, next))] };
 }
 
 /**
@@ -8770,7 +8915,7 @@ function drawLimits(queue, { admin }) {
  * @returns {Part[]}
  */
 function drawGroups(queue, sought, { admin, at }) {
-  const { kind, groups, hasGroups, otherGroups, pausedGroups = 0 } = queue;
+  const { kind, groups, hasGroups, otherGroups, pausedGroups = 0, overriddenGroups = 0 } = queue;
   if (groups === undefined) {
     return [hasGroups && box("p", "empty", "Groups are not shown, because the observer has hide, or lacks data.")];
   }
@@ -8782,14 +8927,10 @@ function drawGroups(queue, sought, { admin, at }) {
     field("Find a group by its exact name", { name: "group", value: sought ?? "" }),
   );
   if (sought !== null) search.append(html("a", { href: addressWith({ group: undefined }) }, "Show all groups"));
-  const largestFirst = groups.toSorted((a, b) => b.waiting - a.waiting);
+  const largestFirst = groups.toSorted((a, b) => jobCountOf(b) - jobCountOf(a));
   const table = hasNames && listing(largestFirst, { keyOf: ({ name }) => name, empty: "" }, {
     "Group": ({ name }) => html("bdi", {}, name),
-    "Status": groups.some(({ isPaused }) => isPaused) &&
-      (({ isPaused, pausedUntil }) => [
-        isPaused && badge("paused"),
-        pausedUntil !== undefined && box("span", "soft", " ends ", when(pausedUntil, at)),
-      ]),
+    "Status": groups.some(({ isPaused }) => isPaused) && ((group) => drawPause(group, at)),
     "Running": ({ running }) => count(running),
     "Idle": groups.some(({ idle }) => idle !== undefined) && (({ idle = 0 }) => count(idle)),
     "Waiting": ({ waiting }) => count(waiting),
@@ -8801,14 +8942,26 @@ function drawGroups(queue, sought, { admin, at }) {
   });
   if (sought !== null) return [search, noJobsNote(groups[0]), table];
   const otherPaused = pausedGroups - groups.filter(({ isPaused }) => isPaused).length;
+  const otherOverridden = overriddenGroups - groups.filter(({ overrides }) => overrides).length;
   const unlisted = [
-    otherGroups !== undefined && \`\${plural(otherGroups, "more group")} with jobs, but no more waiting ones than these\`,
+    otherGroups !== undefined && \`\${plural(otherGroups, "more group")} with unfinished jobs\`,
     otherPaused > 0 && plural(otherPaused, "more paused group"),
+    otherOverridden > 0 && \`\${plural(otherOverridden, "more group")} with own limits\`,
   ].filter(Boolean);
-  return [search, table, unlisted.length > 0 && box("p", "empty", \`Not listed: \${unlisted.join("; ")}.\`)];
+  const all = otherPaused + otherOverridden > 0 &&
+    html("a", { href: addressOf("overrides", { kind }) }, "List all own limits and pauses");
+  return [search, table, unlisted.length > 0 && box("p", "empty", \`Not listed: \${unlisted.join("; ")}. \`, all)];
 }
 
-/** @param {GroupRow} group */
+/**
+ * @param {OverridesDocument["groups"][number]} group
+ * @param {number} now
+ */
+function drawPause({ isPaused, pausedUntil }, now) {
+  return [isPaused && badge("paused"), pausedUntil !== undefined && box("span", "soft", " ends ", when(pausedUntil, now))];
+}
+
+/** @param {Pick<GroupRow, "overrides">} group */
 function ownLimitsText({ overrides = {} }) {
   return GROUP_LIMIT_NAMES.filter((name) => name in overrides)
     .map((name) => \`\${name.replace("group", "").toLowerCase()}: \${limitText(overrides[name])}\`).join(", ");
@@ -9020,19 +9173,19 @@ function drawLabel(entry, workflow, { at, kinds }) {
  * @param {StoredKinds} known
  */
 function drawEntry(entry, workflow, known) {
-  const { kind, key, status, entries } = workflow;
+  const { status, entries } = workflow;
   const isAwaited = entry.kind === "receive" && entry.status === "pending";
   const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
-  const isSkippable = !hasEnded(status) && /^(step|call)$/.test(entry.kind) &&
+  const isSkippable = !hasEnded(status) && !isHeldByCode(workflow) && /^(step|call)$/.test(entry.kind) &&
     /^(pending|failing|held|undoing)$/.test(entry.status);
   const isFirstOfMany = entries.some((other) => other.name === \`\${name}#2\`);
   const buttons = [
     !hasEnded(status) && entry.kind === "sleep" && entry.status === "pending" && wakeButton(workflow, entry),
-    isSkippable && skipButton(entry.status === "undoing" ? "skipUndo" : "skip", { kind, key }, workflow, entry),
+    isSkippable && skipButton(entry.status === "undoing" ? "skipUndo" : "skip", workflow, workflow, entry),
     isSkippable && entry.status === "held" && entry.hasUndo !== false &&
-    skipButton("skipUndo", { kind, key }, workflow, entry),
+    skipButton("skipUndo", workflow, workflow, entry),
     hasEnded(status) && entry.kind === "step" &&
-    workflowButton("fork", { kind, key }, { step: isFirstOfMany ? \`\${name}#1\` : name, label: "Fork from here" }),
+    workflowButton("fork", workflow, { step: isFirstOfMany ? \`\${name}#1\` : name, label: "Fork from here" }),
   ];
   const tries = failures.map((failure) => {
     const title = box(
@@ -9178,10 +9331,11 @@ function drawList(list, { kind, query, filter, isNarrowed, choices }, known) {
     ? (chosen ?? choices[0])?.actions ?? []
     : [];
   const target = { kind, filter, subject };
+  const step = filter.get("step")?.replace(/^undo /, "");
   const advice = list.workflows.find(({ advice }) => advice?.needsOtherCode)?.advice;
-  const buttons = actions.map((action) =>
+  const buttons = actions.filter((action) => mayApply(action, list)).map((action) =>
     action === "skip" || action === "skipUndo"
-      ? skipButton(action, target, chosen?.name === "undoing" ? { status: "undoing" } : {})
+      ? skipButton(action, target, { ...chosen?.name === "undoing" && { status: "undoing" }, step })
       : workflowButton(action, target, {
         advice,
         notes: [action === "pause" && hasQueue && box("p", "", PAUSE_KEEPS_SLOT)],
@@ -9208,6 +9362,17 @@ function drawList(list, { kind, query, filter, isNarrowed, choices }, known) {
 }
 
 /**
+ * False if the list is complete, and the repair applies to none of its workflows.
+ * @param {string} action
+ * @param {WorkflowsDocument} list
+ */
+function mayApply(action, { workflows, next }) {
+  if (next !== undefined) return true;
+  if (action === "cancel") return workflows.some(({ isIrreversible }) => !isIrreversible);
+  return !action.startsWith("skip") || workflows.some(({ status, steps }) => status !== "held" || steps);
+}
+
+/**
  * @param {URLSearchParams} query
  * @param {StoredKinds} known
  */
@@ -9221,9 +9386,10 @@ function drawFilters(query, { data }) {
   };
   return filterForm(
     condition("cause", "Cause: ", "Show all causes"),
-    condition("errorId", "Only those with exactly this error.", "Show all errors", ""),
+    condition("errorId", "Only those with this error.", "Show all errors", ""),
     condition("failedSince", "Failed for good since: ", "Show all undone"),
     data && input("Tag", "tag", "name=value"),
+    input("Step", "step", "name"),
     input("Error contains", "error", "text"),
     input("Started since", "since", "2h, 7d or a date"),
     input("Started before", "until", "2h, 7d or a date"),
@@ -9246,20 +9412,27 @@ function drawWorkflows({ workflows, hint }, kind, { at }) {
       (({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt)),
     Version: workflows.some(({ version }) => version !== undefined) && (({ version = "0" }) => version),
     Tags: workflows.some(({ tags }) => Object.keys(tags ?? {}).length > 0) && (({ tags }) => tagLinks(kind, tags)),
+    Step: workflows.some(({ steps }) => steps) && (({ steps = [] }) => steps.map(stepLink)),
     Error: workflows.some(({ error }) => error !== undefined) &&
       (({ error, otherErrors = [] }) => [error, ...otherErrors].map((one) => errorLines(one))),
   });
 }
 
-/** @param {Pick<WorkflowRow, "status" | "isFailing" | "isPaused" | "waits">} workflow */
-function statusBadges({ status, isFailing, isPaused, waits }) {
+/** It narrows the list to a step. @param {string} step */
+function stepLink(step) {
+  return html("a", { class: "tag", dir: "auto", href: addressWith({ step, after: undefined }) }, step);
+}
+
+/** @param {Pick<WorkflowRow, "status" | "isFailing" | "isPaused" | "isIrreversible" | "waits">} workflow */
+function statusBadges({ status, isFailing, isPaused, isIrreversible, waits }) {
   const marks = [
     ...isFailing && status !== "held" ? ["failing"] : [],
     ...isPaused ? ["paused"] : [],
     ...waits === "queue" && status !== "held" ? ["waiting for the queue"] : [],
     ...waits === "delay" && status !== "held" ? ["delayed"] : [],
   ];
-  return [...status === "running" && marks.length > 0 ? [] : [status], ...marks].map(badge);
+  const statuses = [...status === "running" && marks.length > 0 ? [] : [status], ...marks];
+  return [...statuses, ...isIrreversible ? ["irreversible"] : []].map(badge);
 }
 
 /**
@@ -9304,6 +9477,7 @@ async function workflowView(query, known) {
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
     drawReason(workflow, known) || await drawChildTrouble(workflow, known),
+    drawIrreversible(workflow),
     drawAwaited(workflow, known),
     box("div", "panel", drawFacts(workflow, known)),
     box("div", "columns", drawTimeline(workflow, known), box("div", "aside", ...values)),
@@ -9320,22 +9494,43 @@ async function workflowView(query, known) {
 function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent, waits, advice } = workflow;
   const send = known.admin && !hasEnded(status) && status !== "undoing" && sendButton({ kind, key });
-  const rerun = known.admin && status === "undone" &&
-    rerunButton({ kind, key }, known, { step: failedLastStep(workflow) });
+  const rerun = known.admin && status === "undone" && !hasPassedIrreversible(workflow) &&
+    rerunButton(workflow, known, { step: failedLastStep(workflow) });
   if (!known.control) return [send || rerun || readOnlyNote(known)];
-  if (hasEnded(status)) return [rerun, workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
+  if (hasEnded(status)) return [rerun, workflowButton("fork", workflow), workflowButton("delete", workflow)];
   return [
     waits === "delay" && wakeButton(workflow),
     send,
-    workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
-    status !== "undoing" && workflowButton("cancel", { kind, key }, { advice, notes: cancelNotes(workflow) }),
-    workflowButton("terminate", { kind, key }, {
+    workflowButton(isPaused ? "resume" : "pause", workflow, { isPrimary: isPaused }),
+    status !== "undoing" && !workflow.isIrreversible && workflowButton("cancel", workflow, { advice, notes: cancelNotes(workflow) }),
+    workflowButton("terminate", workflow, {
       notes: [
         parent &&
         box("p", "", "If ", linkTo("workflow", parent), " waits for it, that parent may fail and undo its own steps."),
       ],
     }),
   ];
+}
+
+/** Whether an irreversible step has succeeded, and not only begun. @param {WorkflowDocument} workflow */
+function hasPassedIrreversible({ irreversibleStep, entries }) {
+  const status = entries.find(({ name }) => name === irreversibleStep)?.status ?? "done";
+  return irreversibleStep !== undefined && (status === "done" || status === "skipped");
+}
+
+/**
+ * @param {WorkflowDocument} workflow
+ * @returns {Part}
+ */
+function drawIrreversible(workflow) {
+  const { irreversibleStep: step, status } = workflow;
+  const hasPassed = hasPassedIrreversible(workflow);
+  if (step === undefined || status === "done" || (status === "undone" && !hasPassed)) return false;
+  const title = hasPassed ? \`Past the irreversible step "\${step}".\` : \`The irreversible step "\${step}" has begun.\`;
+  const effect = hasPassed
+    ? "The workflow cannot be cancelled or rerun, and the steps before this one are never undone."
+    : "The workflow cannot be cancelled, unless this step fails for good.";
+  return keyed("irreversible", box("section", "reason calm", html("h3", {}, title), box("p", "", effect)));
 }
 
 /**
@@ -9356,14 +9551,16 @@ function failedLastStep({ entries, total, failedStep }) {
  */
 function cancelNotes({ entries, total, parent, isFailing, isPaused, step, advice }) {
   const done = entries.filter(({ status }) => status === "done" || status === "skipped");
-  /** @type {(title: string, hasUndo: boolean) => Part} */
-  const list = (title, hasUndo) => {
-    const names = done.filter((entry) => entry.hasUndo === hasUndo).map(({ name }) => name).reverse();
+  const begun = entries.filter(({ kind, status }) => kind === "step" && /^(pending|failing)$/.test(status));
+  /** @type {(title: string, some: typeof entries, hasUndo: boolean) => Part} */
+  const list = (title, some, hasUndo) => {
+    const names = some.filter((entry) => entry.hasUndo === hasUndo).map(({ name }) => name).reverse();
     return names.length > 0 && box("p", "", box("strong", "", title), \` \${names.join(", ")}\`);
   };
   return [
-    list(advice?.needsOtherCode ? "Will be undone only by the matching code:" : "Will be undone:", true),
-    list("Will not be undone (no undo):", false),
+    list(advice?.needsOtherCode ? "Will be undone only by the matching code:" : "Will be undone:", done, true),
+    list("May still be tried, and will then be undone:", begun, true),
+    list("Will not be undone (no undo):", done, false),
     entries.length < total && box("p", "soft", "These lists cover only the steps on this page of the timeline."),
     isFailing && box("p", "", \`If "\${step}" is inside a race, map or shield, the undos may wait for its retries.\`),
     isPaused && box("p", "", "The workflow is paused, so its undos wait until you resume it."),
@@ -9379,8 +9576,9 @@ function cancelNotes({ entries, total, parent, isFailing, isPaused, step, advice
  * @returns {Part}
  */
 function drawReason(workflow, { at, control }) {
-  const { kind, key, status, step, tries, error, held, isFailing, isPaused, isTerminated, entries, advice } = workflow;
-  const entry = entries.find(({ name, status }) => name === step && /^(failing|held|undoing)$/.test(status));
+  const { status, step, tries, error, held, isFailing, isPaused, isTerminated, entries, advice } = workflow;
+  const stuck = isHeldByCode(workflow) ? [] : entries.filter(({ status }) => /^(failing|held|undoing)$/.test(status));
+  const entry = stuck.find(({ name }) => name === step);
   const mayBeUndo = entry === undefined
     ? status === "undoing"
     : entry.status === "undoing" || entry.status === "held" && entry.hasUndo !== false;
@@ -9391,14 +9589,14 @@ function drawReason(workflow, { at, control }) {
   const repairs = control && box(
     "div",
     "actions",
-    workflowButton("retry", { kind, key }, {
+    workflowButton("retry", workflow, {
       advice,
       isPrimary: status === "held" && !advice?.needsOtherCode,
       notes: [isPaused && box("p", "", "No step or undo starts until you resume the workflow.")],
     }),
     (entry !== undefined || isFailing) && entry?.status !== "undoing" &&
-      skipButton("skip", { kind, key }, workflow, entry),
-    mayBeUndo && skipButton("skipUndo", { kind, key }, workflow, entry),
+      skipButton("skip", workflow, workflow, entry),
+    mayBeUndo && skipButton("skipUndo", workflow, workflow, entry),
   );
   // In the dialog of a skip, this advice would come after the work was done.
   const byHand = !isPaused && box("p", "soft", PAUSE_FIRST);
@@ -9414,7 +9612,8 @@ function drawReason(workflow, { at, control }) {
     const outlook = box(
       "p",
       "soft",
-      "The workflow waits for a repair or a fix. A restart may retry it, and a timeout can still cancel it." +
+      "The workflow waits for a repair or a fix. A restart may retry it" +
+        (workflow.isIrreversible ? "." : ", and a timeout can still cancel it.") +
         (mayBeUndo ? " If a durable actor has rejected an undo, a retry gets the same answer." : ""),
     );
     return reason(
@@ -9556,6 +9755,7 @@ const VIEWS = new Map([
   ["actors", [actorsView, "actors"]],
   ["actor", [actorView, "actors"]],
   ["queues", [queuesView, "queues"]],
+  ["overrides", [overridesView, "queues"]],
   ["schedules", [schedulesView, "schedules"]],
   ["projections", [projectionsView, "projections"]],
   ["find", [findView, "none"]],
@@ -9563,7 +9763,10 @@ const VIEWS = new Map([
 ]);
 
 const REFRESH_MS = 2_000;
-/** A slow read is repeated after this multiple of its time, so that an open tab does not keep the service busy. */
+/**
+ * A read that is slow three times in a row is repeated after this multiple of its shortest time, so that an open tab
+ * does not keep the service busy.
+ */
 const REFRESH_FACTOR = 20;
 const REFRESH_MAX_MS = 60_000;
 /** A repair takes a moment to show its effect. */
@@ -9571,12 +9774,18 @@ const AFTER_REPAIR_MS = 1_200;
 
 /** Repeats a read while the tab is visible. */
 class Refresher {
+  /** When the data that is shown was current, by \`performance.now()\`. */
+  readAt = Infinity;
   #read;
   #round = 0;
+  #latestMs = [0, 0, 0];
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
 
-  /** @param {(isCurrent: () => boolean) => Promise<void>} read Never rejects. */
+  /**
+   * @param {(isCurrent: () => boolean) => Promise<number | false>} read Never rejects. If it draws, it resolves with the
+   * age that the data had on the server.
+   */
   constructor(read) {
     this.#read = read;
   }
@@ -9587,9 +9796,12 @@ class Refresher {
     const isCurrent = () => round === this.#round;
     clearTimeout(this.#timer);
     const start = performance.now();
-    await this.#read(isCurrent);
-    const pacedMs = Math.min(REFRESH_MAX_MS, Math.max(REFRESH_MS, (performance.now() - start) * REFRESH_FACTOR));
-    if (isCurrent()) this.#timer = setTimeout(() => document.hidden || this.now(), nextMs ?? pacedMs);
+    const ageMs = await this.#read(isCurrent);
+    if (!isCurrent()) return;
+    if (ageMs !== false) this.readAt = start - ageMs;
+    this.#latestMs = [...this.#latestMs.slice(1), performance.now() - start];
+    const pacedMs = Math.min(REFRESH_MAX_MS, Math.max(REFRESH_MS, Math.min(...this.#latestMs) * REFRESH_FACTOR));
+    this.#timer = setTimeout(() => document.hidden || this.now(), nextMs ?? pacedMs);
   }
 }
 
@@ -9617,6 +9829,12 @@ class Views {
 
   get isOverview() {
     return !VIEWS.has(currentAddress().view);
+  }
+
+  /** How old the oldest stored data is that the page shows. */
+  get ageMs() {
+    const { readAt } = this.isOverview ? this.#troubles : this.#view;
+    return Math.max(0, performance.now() - Math.min(readAt, countedAt()));
   }
 
   start() {
@@ -9667,10 +9885,13 @@ class Views {
     const { view, query } = currentAddress();
     const [draw] = VIEWS.get(view) ?? [];
     const [node, problem] = [byId("view"), byId("view-problem")];
-    if (draw === undefined) return show(problem, false);
+    if (draw === undefined) {
+      show(problem, false);
+      return 0;
+    }
     try {
-      const { title, parts, redraw } = await draw(query, await readRoute("kinds"));
-      if (!isCurrent()) return;
+      const { title, parts, redraw, ageMs = 0 } = await draw(query, await readRoute("kinds"));
+      if (!isCurrent()) return false;
       patchView(parts);
       this.#redraw = redraw && (() => patchView(redraw()));
       if (this.#drawn !== location.hash) {
@@ -9680,24 +9901,27 @@ class Views {
       [this.title, this.#drawn] = [title, location.hash];
       node.classList.remove("stale");
       show(problem, false);
+      this.#onChange();
+      return ageMs;
     } catch (error) {
-      if (!isCurrent()) return;
+      if (!isCurrent()) return false;
       this.#redraw = undefined;
       // A filter that was refused stays, so that it can be corrected.
       if (!this.#drawn.startsWith(\`#/\${view}\`) || query.has("key") && this.#drawn !== location.hash) {
         node.replaceChildren();
       }
       node.classList.add("stale");
-      setText(problem, problemOf(error));
+      setText(problem, problemOf(error, node));
       show(problem, true);
+      this.#onChange();
+      return false;
     }
-    this.#onChange();
   }
 
   /** @param {() => boolean} isCurrent */
   async #readTroubles(isCurrent) {
     const read = await readTroubles();
-    if (!isCurrent() || read === undefined) return;
+    if (!isCurrent() || read === undefined) return false;
     const [troubles, known] = read;
     const { kinds } = known;
     const showsStore = known.data || known.control;
@@ -9724,6 +9948,7 @@ class Views {
     patchChildren(byId("attention"), drawAttention(troubles, known).filter((part) => part instanceof Node));
     if (this.isOverview) this.#showJobs(troubles, known);
     this.#onChange();
+    return troubles.failuresAgeMs;
   }
 
   /**
@@ -9748,7 +9973,7 @@ function patchView(parts) {
 }
 
 /**
- * Undefined if the connection is lost, which the banner says.
+ * Undefined if the read fails. The page then shows the age of what it has.
  * @returns {Promise<[TroublesDocument, StoredKinds] | undefined>}
  */
 function readTroubles() {
@@ -9783,8 +10008,8 @@ class Page {
   #durable = new Durable();
   #logs = new Logs((id) => this.#reveal(id));
   #news = new News();
-  #status = new Status();
   #views = new Views(() => this.#showView());
+  #status = new Status(() => this.#views.ageMs);
   /** @type {string | undefined} */
   #selected;
 

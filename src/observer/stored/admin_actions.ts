@@ -6,7 +6,6 @@
 
 import { type AnyMessage, MessageError, MessageRefusedError, Rejection, UnhandledMessageError } from "../../../mod.ts";
 import { CHECKS_INPUT, entity, excerptOf, internalsOf, workflow } from "../../entities/spi.ts";
-import { textOf } from "../../actor/spi.ts";
 import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX, VALUE_DEPTH_MAX } from "../limits.ts";
 import { errorText } from "../shown_text.ts";
 import { BACKFILL_NAMES, planBackfill } from "./backfills.ts";
@@ -15,6 +14,7 @@ import type { Disclosure } from "./disclosure.ts";
 import type { RepairProgress } from "./documents.ts";
 import { quoted, RequestFields, RouteError, straySpaceIn, withHint } from "./query.ts";
 import { limitQueue, pauseQueue, resumeQueue } from "./queue_actions.ts";
+import { problemText } from "./read_deadline.ts";
 import { mayTakeEffect, recorder } from "./recorder.ts";
 import { ONE_CHANGED } from "./repairs.ts";
 import { unknownWorkflow } from "./workflows.ts";
@@ -53,7 +53,7 @@ export async function perform(body: Body, inventory: KindFinder, shown: Disclosu
     }
     if (!mayTakeEffect(error)) throw error;
     const remedy = body["action"] === "send" ? ' To retry safely, use the same "idempotencyKey" each time.' : "";
-    throw new RouteError(504, `${textOf(error)}. The action may still take effect.${remedy}`);
+    throw new RouteError(504, `${problemText(error)}. The action may still take effect.${remedy}`);
   }
 }
 

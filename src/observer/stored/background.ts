@@ -11,9 +11,9 @@ import {
   workflow,
 } from "../../entities/spi.ts";
 import { EXCERPT_ROW_CHARS, READ_TIMEOUT_MS } from "../limits.ts";
-import { type Inventory, type ReachedKind, reachesQueue } from "./inventory.ts";
+import { type Inventory, type ReachedKind, reachesQueue, unhostedError } from "./inventory.ts";
 import type { Disclosure } from "./disclosure.ts";
-import type { QueueLimits, QueueRow, ScheduleRow, SchedulesDocument } from "./documents.ts";
+import type { OverridesDocument, QueueLimits, QueueRow, ScheduleRow, SchedulesDocument } from "./documents.ts";
 import { type RequestFields, RouteError, straySpaceIn } from "./query.ts";
 
 /** How many waiting runs of a schedule are listed by key. */
@@ -38,6 +38,20 @@ export async function listQueues(
   return { queues: await Promise.all(queues) };
 }
 
+/** Reads `overrides.json`. */
+export async function listOverrides(
+  kind: ReachedKind,
+  query: RequestFields,
+  shown: Disclosure,
+): Promise<OverridesDocument> {
+  shown.demandGroups();
+  if (!reachesQueue(kind)) throw unhostedError(kind);
+  const { limit } = query;
+  const found = await kind.view.ruledGroups(kind.name, query.text("after"), limit + 1);
+  const groups = found.slice(0, limit).map((one) => ({ ...one, overrides: one.overrides && limitsOf(one.overrides) }));
+  return { groups, next: found.length > limit ? groups.at(-1)!.name : undefined };
+}
+
 /** The option `group` for a call about a queue, if the request has that parameter. */
 export function groupOption(query: RequestFields): { readonly group?: string } {
   const group = query.text("group");
@@ -46,7 +60,7 @@ export function groupOption(query: RequestFields): { readonly group?: string } {
 }
 
 function queueRowOf(kind: string, details: QueueDetails, shown: Disclosure): QueueRow {
-  const { status, hosted, pausedGroups, hasGroups } = details;
+  const { status, hosted, pausedGroups, overriddenGroups, countAgeMs, hasGroups } = details;
   const { limit, groupLimit, concurrency, groupConcurrency, overrides, groups, ...rest } = status;
   return {
     kind,
@@ -57,8 +71,10 @@ function queueRowOf(kind: string, details: QueueDetails, shown: Disclosure): Que
     ...rest,
     overrides: overrides && limitsOf(overrides),
     hosted: overrides && limitsOf(hosted, Object.keys(overrides)),
+    countAgeMs: countAgeMs || undefined,
     hasGroups,
     pausedGroups: pausedGroups || undefined,
+    overriddenGroups: overriddenGroups || undefined,
     groups: shown.isComplete
       ? groups.map((group) => ({ ...group, overrides: group.overrides && limitsOf(group.overrides) }))
       : undefined,

@@ -3,12 +3,10 @@
  * @module
  */
 
-import { errorIdOf } from "../../entities/spi.ts";
-import { keepStart } from "../../actor/spi.ts";
-import { ERROR_CHARS_MAX } from "../limits.ts";
+import { errorIdOf, listedErrorOf, withoutIds } from "../../entities/spi.ts";
 import type { DistinctErrors, ErrorCount } from "./documents.ts";
 
-/** How many errors are listed. Errors that quote an id are all distinct. */
+/** How many errors are listed. */
 const ERRORS_LISTED_MAX = 5;
 
 /** Counts errors by their text. It keeps the texts of only the most frequent ones. */
@@ -23,7 +21,10 @@ export class ErrorTally {
     this.#counts.set(errorId, count);
     if (count <= (this.#listed[ERRORS_LISTED_MAX - 1]?.count ?? 0)) return;
     const others = this.#listed.filter((other) => other.errorId !== errorId);
-    const all = [...others, { errorId, error: keepStart(text, ERROR_CHARS_MAX), count }];
+    const error = listedErrorOf(text);
+    // One workflow's address must not be shown as that of all.
+    const isShared = count === 1 || this.#listed.some((one) => one.error === error);
+    const all = [...others, { errorId, error: isShared ? error : withoutIds(error), count }];
     this.#listed = all.sort((a, b) => b.count - a.count).slice(0, ERRORS_LISTED_MAX);
   }
 

@@ -19,6 +19,9 @@ const CODE_FAULT = /^(its code |the \w+ function of its )/;
 /** The pauses between the looks at a repaired workflow. One that works for longer is reported as it is then. */
 const STEP_PAUSES_MS = [10, 40, 150, 300];
 
+/** How many of these pauses a queue with a free slot gets to admit a job. */
+const QUEUE_PAUSES = 2;
+
 const LAST_RESORT = "To end the workflow without its undos, terminate it.";
 
 /** The remedy for a workflow that is held with this error. */
@@ -46,8 +49,8 @@ async function statusAfterRepair(ref: Ref, clock: Clock): Promise<WorkflowStatus
     ref.status({ timeout: SURVEY_TIMEOUT_MS, ...{ [WHEN_CAUGHT_UP]: true } })
       .catch(ignore("The repair must not be reported as failed"));
   let status = await look();
-  for (const pauseMs of STEP_PAUSES_MS) {
-    if (status === undefined || !isWorking(status)) break;
+  for (const [looks, pauseMs] of STEP_PAUSES_MS.entries()) {
+    if (status === undefined || !(isWorking(status) || (looks < QUEUE_PAUSES && isQueued(status)))) break;
     await pause(clock, pauseMs);
     status = await look();
   }
@@ -64,6 +67,16 @@ async function pause(clock: Clock, ms: number): Promise<void> {
 /** Whether the workflow may be about to end or be held. That includes a failing step, which may have no tries left. */
 function isWorking({ kind, isPaused, retryAt, waits }: WorkflowStatus): boolean {
   return !isPaused && (kind === "undoing" || (kind === "running" && (retryAt ?? waits) === undefined));
+}
+
+function isQueued({ kind, waits }: WorkflowStatus): boolean {
+  return kind === "running" && waits === "queue";
+}
+
+function nameOf(status: WorkflowStatus | undefined): string {
+  if (status === undefined) return "unknown";
+  if (status.tries !== undefined) return "failing";
+  return isQueued(status) ? "queued" : status.kind;
 }
 
 /** Counts the statuses of workflows after a repair, and keeps the first hold of each cause. */
@@ -100,7 +113,7 @@ export class HoldTally {
 
   async #count(ref: Ref): Promise<void> {
     const status = await statusAfterRepair(ref, this.#clock);
-    const name = status?.tries === undefined ? status?.kind ?? "unknown" : "failing";
+    const name = nameOf(status);
     this.#statuses.set(name, (this.#statuses.get(name) ?? 0) + 1);
     if (status?.isPaused) this.#paused++;
     if (status?.kind !== "held") return;

@@ -10,7 +10,7 @@ import type { ReachedKind } from "./inventory.ts";
 import type { Disclosure } from "./disclosure.ts";
 import type { ActorsDocument } from "./documents.ts";
 import { quoted, type RequestFields, RouteError } from "./query.ts";
-import { parseTime, TIME_FORMS } from "./times.ts";
+import { parseTime, timeFormsFor } from "./times.ts";
 
 /** The parameters of the route, besides those of its page. */
 export const INDEX_NAMES: readonly string[] = ["index", "is", "from", "below", "reverse"];
@@ -74,7 +74,7 @@ function valueOf(text: string, field: string, sample: IndexValue): IndexValue | 
   if (typeof sample === "number" && word !== "" && !Number.isNaN(Number(word))) return Number(word);
   if (typeof sample === "number") throw refusal("a number");
   const time = parseTime(word, unixMs());
-  if (time === undefined) throw refusal(TIME_FORMS);
+  if (time === undefined) throw refusal(timeFormsFor(text));
   return new Date(time);
 }
 

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { hasFailedSince, internalsOf, UNDONE_SINCE } from "../../entities/spi.ts";
+import { hasFailedSince, internalsOf, listedErrorsOf, UNDONE_SINCE } from "../../entities/spi.ts";
 import type { Clock } from "../../actor/spi.ts";
 import {
   FAILED_EARLIER_MS,
@@ -27,6 +27,10 @@ import { groupsOf } from "./trouble_groups.ts";
 export interface Failures {
   readonly groups: readonly TroubleGroup[];
   readonly undone: UndoneCount;
+  /** When the read began, by the survey's clock. */
+  readonly readAt: number;
+  /** How many workflows the nodes had reported as undone by then. */
+  readonly reported: number;
 }
 
 /** The latest read of a kind's undone workflows. Its times are `Infinity` while it is in progress. */
@@ -54,18 +58,22 @@ export class JobSurvey {
   }
 
   /** Returns the recent failures of a kind. `report` tells whether any workflow was undone since the last read. */
-  failuresOf(kind: ReachedKind, { failed, cancelled }: NodeReport): Promise<Failures> {
+  async failuresOf(kind: ReachedKind, { failed, cancelled }: NodeReport): Promise<Failures & { ageMs: number }> {
     const reported = [...failed, ...cancelled].reduce((sum, one) => one.kind === kind.name ? sum + one.count : sum, 0);
     const last = this.#failures.get(kind.name);
     const isCurrent = last && this.#clock.now() < (reported === last.reported ? last.staleAt : last.freshUntil);
     const { result, known } = isCurrent ? last : this.#beginRead(kind, reported, last?.known);
-    if (known === undefined) return result;
     // A busy store must neither delay the other troubles, nor make the largest one vanish from the list.
-    return within(this.#clock, UNDONE_WAIT_MS, result).catch(() => known);
+    const failures =
+      await (known === undefined ? result : within(this.#clock, UNDONE_WAIT_MS, result).catch(() => known));
+    const mayBeOutdated = failures.reported !== reported || failures.groups.length > 0;
+    return { ...failures, ageMs: mayBeOutdated ? Math.floor(this.#clock.now() - failures.readAt) : 0 };
   }
 
   #beginRead(kind: ReachedKind, reported: number, known: Failures | undefined): FailuresRead {
-    const result = readFailures(kind).then((failures) => {
+    const readAt = this.#clock.now();
+    const result = readFailures(kind).then((found) => {
+      const failures = { ...found, readAt, reported };
       const now = this.#clock.now();
       read.known = failures;
       read.freshUntil = now + failures.undone.count * UNDONE_ROW_GAP_MS;
@@ -99,15 +107,15 @@ export class JobSurvey {
   }
 }
 
-async function readFailures(kind: ReachedKind): Promise<Failures> {
+async function readFailures(kind: ReachedKind): Promise<Pick<Failures, "groups" | "undone">> {
   const { name, view: { entities } } = kind;
   const options = { partial: true, limit: UNDONE_READ_MAX, [UNDONE_SINCE]: -Infinity };
   const rows = await Array.fromAsync(entities.list(kind, options));
   const now = internalsOf(entities)!.now();
   const isRecent = ({ endedAt = 0 }: { readonly endedAt?: number | undefined }) => endedAt > now - FAILED_RECENTLY_MS;
   const failures = rows.filter((row) => hasFailedSince(row, now - FAILED_EARLIER_MS)).map((row) => {
-    const { key, error, startedAt, endedAt } = row;
-    return { source: "failed" as const, kind: name, key, error: error!, startedAt, endedAt };
+    const { key, startedAt, endedAt } = row;
+    return { source: "failed" as const, kind: name, key, ...listedErrorsOf(row)[0]!, startedAt, endedAt };
   });
   const earlier = failures.filter((failure) => !isRecent(failure));
   const isPartial = rows.length === UNDONE_READ_MAX;
@@ -115,6 +123,7 @@ async function readFailures(kind: ReachedKind): Promise<Failures> {
   const undone: UndoneCount = {
     kind: name,
     count: rows.length,
+    failed: rows.filter((row) => hasFailedSince(row, -Infinity)).length,
     isPartial,
     ...isPartial && rows.at(-1)!.endedAt! > shownSince && { missesRecent: true },
     ...earlier.length > 0 && { earlierFailures: { count: earlier.length, failedSince: earlier.at(-1)!.endedAt! } },

@@ -5,8 +5,9 @@
  */
 
 import { keepStart } from "../../actor/spi.ts";
+import type { TimeZone } from "../../entities/spi.ts";
 import { NAME_CHARS_MAX, ROWS_DEFAULT, ROWS_MAX } from "../limits.ts";
-import { parseEndTime, parseTime, TIME_FORMS } from "./times.ts";
+import { parseBound, parseTime, timeFormsFor } from "./times.ts";
 
 /** Why a request is refused, with the status of its response. */
 export class RouteError extends Error {
@@ -96,12 +97,12 @@ export class RequestFields {
 
   /** A time in ms since 1970. */
   time(name: string, now: number): number | undefined {
-    return this.#parsed(name, TIME_FORMS, (text) => parseTime(text, now));
+    return this.#parsed(name, timeFormsFor(this.text(name)), (text) => parseTime(text, now));
   }
 
-  /** The inclusive end of a range of time. */
-  endTime(name: string, now: number): number | undefined {
-    return this.#parsed(name, TIME_FORMS, (text) => parseEndTime(text, now));
+  /** An inclusive end of a range of time, whose dates are read in a zone. */
+  bound(name: "from" | "to", now: number, zone: TimeZone): number | undefined {
+    return this.#parsed(name, timeFormsFor(this.text(name)), (text) => parseBound(text, now, zone, name));
   }
 
   /** The fields and indexes that lead to a part of a value. */

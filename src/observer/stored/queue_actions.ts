@@ -116,6 +116,7 @@ function limitsOf(limits: unknown): Body {
   const entries = Object.entries(limits).map(([name, value]) => {
     // In `queues.json`, null means no limit, whereas the library would remove the override.
     if (value === null) throw new RouteError(400, `${quoted(name)} must not be null: pass "hosted" or "unlimited"`);
+    if (value?.per > DELAY_MAX_MS) throw new RouteError(400, "The period of a rate can be at most ten years");
     return [name, LIMIT_WORDS.has(value) ? LIMIT_WORDS.get(value) : value];
   });
   return Object.fromEntries(entries);

@@ -6,14 +6,14 @@
 
 import { Rejection } from "../../../mod.ts";
 import type { DurableStores } from "../../entities/spi.ts";
-import { type Clock, textOf, unixMs } from "../../actor/spi.ts";
+import { type Clock, unixMs } from "../../actor/spi.ts";
 import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX } from "../limits.ts";
 import { answer, json } from "../responses.ts";
 import type { Route } from "../routes.ts";
 import { listKeys, readActor } from "./actors.ts";
 import { isAdminAction, perform } from "./admin_actions.ts";
 import { BACKFILL_NAMES, planBackfill } from "./backfills.ts";
-import { listQueues, listSchedules } from "./background.ts";
+import { listOverrides, listQueues, listSchedules } from "./background.ts";
 import type { Inventory, ReachedKind } from "./inventory.ts";
 import type { Disclosure } from "./disclosure.ts";
 import type { StoredKind, StoredKinds, TroublesDocument } from "./documents.ts";
@@ -27,7 +27,7 @@ import { SharedRead } from "./shared_read.ts";
 import { requestIdOf, TakenRequests } from "./taken_requests.ts";
 import { readProjections, readTroubles } from "./troubles.ts";
 import { projectionWithoutKeys, troublesWithoutKeys } from "./without_keys.ts";
-import { within } from "./read_deadline.ts";
+import { problemText, within } from "./read_deadline.ts";
 import { countWorkflows, listWorkflows, readWorkflow } from "./workflows.ts";
 
 /** The one route that takes a POST. */
@@ -94,7 +94,7 @@ export class StoredRoutes implements Disposable {
       const read = this.#read(segment, url.searchParams, answered.signal);
       return json(`${JSON.stringify(await within(this.#options.clock, READ_TIMEOUT_MS, read))}\n`);
     } catch (error) {
-      return json(`${JSON.stringify({ error: textOf(error) })}\n`, statusOf(error));
+      return json(`${JSON.stringify({ error: problemText(error) })}\n`, statusOf(error));
     } finally {
       answered.abort("The request was answered");
     }
@@ -143,6 +143,8 @@ export class StoredRoutes implements Disposable {
         const { queues } = await listQueues(inventory, new RequestFields(values, ["kind", "group"]), disclosure);
         return { queues: showsStore ? queues : queues.map((queue) => ({ ...queue, runningKeys: [] })) };
       }
+      case "overrides.json":
+        return await ofKind("workflow", PAGE_NAMES, listOverrides);
       case "schedules.json":
         return await listSchedules(inventory, new RequestFields(values, ["kind", "prefix", ...PAGE_NAMES]), disclosure);
       case "backfill.json":
@@ -150,7 +152,7 @@ export class StoredRoutes implements Disposable {
       case "workflows.json":
         return await ofKind("workflow", [...FILTER_NAMES, ...PAGE_NAMES, "waits"], listWorkflows);
       case "count.json":
-        return await ofKind("workflow", FILTER_NAMES, countWorkflows);
+        return await ofKind("workflow", [...FILTER_NAMES, "details"], countWorkflows);
       case "workflow.json":
         return await ofKind("workflow", ["key", "from", "limit", ...PART_NAMES], readWorkflow);
       case "keys.json":

@@ -62,7 +62,7 @@ export function taskKey(name: string, isUndo: boolean): string {
 }
 
 /** Extracts the step's name from a {@linkcode taskKey}. */
-function stepOfKey(key: string): string {
+export function stepOfKey(key: string): string {
   return key.slice(key.indexOf(" ") + 1);
 }
 

@@ -22,6 +22,11 @@ export function labelInBranch(prefix: string, label: string, isWait: boolean): s
   return isWait ? waitLabel(prefix + shownName(label)) : prefix + label;
 }
 
+/** A name without its branches and its number, so that `map.3/mail#2` is `mail` in every workflow and branch. */
+export function plainNameOf(name: string): string {
+  return labelOf(name).replace(/(?<=^|^undo )(?:(?:map|race)(?:#\d+)?\.\d+\/)+/, "");
+}
+
 /** Returns the name for a repeated label, such as `pay#2`. */
 export function numberedName(label: string, number: number): string {
   return `${label}${NUMBER_SIGN}${number}`;

@@ -8,9 +8,15 @@ import type { HistoryFailure } from "../api/history.ts";
 import { FAILURES_KEPT_MAX } from "../limits.ts";
 import type { AttemptRecord } from "./attempt_record.ts";
 
+/** The latest of some consecutive attempts that have failed with the same error. */
+export interface LoggedFailure extends HistoryFailure {
+  /** When the first of them failed, if there are several. */
+  readonly firstAt?: number | undefined;
+}
+
 /** The log of a step that has failed, or of an undo. */
 export interface TaskLog {
-  readonly failures?: readonly HistoryFailure[] | undefined;
+  readonly failures?: readonly LoggedFailure[] | undefined;
   /** The encoded progress that a rejected step had last passed to `save`. */
   readonly saved?: string | undefined;
   /** When the undo succeeded. */
@@ -31,6 +37,12 @@ export function withFailure(
   if (error === undefined || attempt === last?.attempt) return log;
   const isSame = last?.error === error;
   const stack = isSame ? last.stack : tries.stack;
-  const failure = { error, stack, attempt, at } as HistoryFailure;
+  const failure = { error, stack, attempt, at, firstAt: isSame ? last.firstAt ?? last.at : undefined } as LoggedFailure;
   return { failures: [...isSame ? earlier.slice(0, -1) : earlier, failure].slice(-FAILURES_KEPT_MAX) };
+}
+
+/** The error with which a task was failing at a time. If the log has dropped that one, its oldest stands in. */
+export function errorAt({ failures = [] }: TaskLog, time: number): string | undefined {
+  const oldest = failures.length === FAILURES_KEPT_MAX ? failures[0] : undefined;
+  return (failures.findLast(({ at = 0, firstAt = at }) => firstAt <= time) ?? oldest)?.error;
 }

@@ -215,7 +215,7 @@ function describeCommand(
     saved: history.tries?.[taskKey(name, false)]?.saved ?? stepLog?.saved,
     error: held ?? (refusal && textOfRejection(refusal)) ?? (isFailing ? failures.at(-1)?.error : undefined),
     tries: areTriesKnown ? (stepLog?.failures?.at(-1)?.attempt ?? 0) + Number(isLastTryDone) : undefined,
-    failures: failures.length === 0 ? undefined : failures.map(withoutUndefined),
+    failures: failures.length === 0 ? undefined : failures.map(({ firstAt: _, ...one }) => withoutUndefined(one)),
     target: "to" in asked ? { ...asked.to } : undefined,
   };
 }

@@ -3,6 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { Entities, workflow } from "@cinema/cinema/durable";
 import { observer } from "../../../src/observer/mod.ts";
+import type { GroupRow } from "../../../src/observer/stored/documents.ts";
 import { client, TOKEN } from "../../src/observer/client.ts";
 import { until } from "../../support/patience.ts";
 import "../../support/quiet.ts";
@@ -58,6 +59,71 @@ Deno.test("A bulk cancel at another replica leaves the orders alone that are pai
   assertEquals([body.changed, body.unchanged, body.failed], [KEYS.length - paid.length, paid.length, 0]);
   await until(async () => await worker.count(Orders, { status: "undone" }) === body.changed);
   assertEquals(refunded.toSorted(), KEYS.slice(paid.length).toSorted());
+});
+
+Deno.test("A cancel that is confirmed at another replica spares the orders that have shipped since its preview", async () => {
+  const charged = new Set<string>();
+  const refunded: string[] = [];
+  const Orders = workflow("order", async (_: void, { key, step }) => {
+    const request = (works: boolean) => works ? true : Promise.reject(new Error("fetch failed"));
+    const retried = { backoff: () => 200 };
+    const undo = (wasCharged: unknown) => void (wasCharged && refunded.push(key));
+    await step("charge", () => request(charged.has(key)), { ...retried, undo, abortOnCancel: true });
+    await step("notify", () => request(false), retried);
+  });
+  await using stack = new AsyncDisposableStack();
+  const { worker, read, post } = await service(stack, (worker) => worker.host(Orders));
+  await Promise.all(KEYS.map((key) => worker.at(Orders, key).start()));
+  await until(async () => await worker.count(Orders, { step: "charge" }) === KEYS.length);
+  // The replicas' estimates of the store's time can differ by a moment.
+  const hasFailed = async (key: string, times: number) => (await worker.at(Orders, key).status()).tries! >= times;
+  await until(async () => (await Promise.all(KEYS.map((key) => hasFailed(key, 3)))).every(Boolean));
+  const { count, seenAt, steps } = await read("count.json?kind=order&error=fetch");
+  assertEquals(steps, [{ step: "charge", count: KEYS.length }]);
+  const { tries } = await worker.at(Orders, KEYS[0]!).status();
+  await until(() => hasFailed(KEYS[0]!, tries! + 2));
+
+  const shipped = KEYS.slice(0, 5);
+  for (const key of shipped) charged.add(key);
+  await until(async () => await worker.count(Orders, { step: "notify" }) === shipped.length);
+  const { body } = await post({ action: "cancel", kind: "order", filter: { error: "fetch" }, count, seenAt });
+  assertEquals([body.changed, body.unchanged, body.failed], [KEYS.length - shipped.length, shipped.length, 0]);
+  assertEquals(body.spared[0].keys.toSorted(), shipped.toSorted());
+  await until(async () => await worker.count(Orders, { status: "undone" }) === body.changed);
+  assertEquals(refunded, []);
+});
+
+Deno.test("Another replica pauses a tenant, changes a limit, and backfills in the schedule's zone", async () => {
+  const Mails = workflow("mail", (_: string) => Promise.resolve());
+  await using stack = new AsyncDisposableStack();
+  const { worker, read, post } = await service(stack, (worker) => {
+    worker.host(Mails, { queue: { group: (tenant) => tenant }, delay: (tenant) => tenant === "later" ? 3_600_000 : 0 });
+  });
+  const change = async (fields: object) => assertEquals((await post({ kind: "mail", ...fields })).status, 200);
+  await change({ action: "pause-queue", group: "acme" });
+  await change({ action: "limit-queue", group: "vip", limits: { groupConcurrency: 7 } });
+  for (const [key, tenant] of ["acme", "vip", "later"].entries()) await worker.at(Mails, `${key}`).start(tenant);
+  await worker.at(Mails, "1").result();
+  const { queues: [{ groups }] } = await read("queues.json?kind=mail");
+  assertEquals(groups.map(({ name, waiting, delayed }: GroupRow) => [name, waiting, delayed]), [
+    ["acme", 1, undefined],
+    ["vip", 0, undefined],
+    ["later", 0, 1],
+  ]);
+  assertEquals(await read("overrides.json?kind=mail&limit=1"), {
+    groups: [{ name: "acme", isPaused: true }],
+    next: "acme",
+  });
+  const rest = await read("overrides.json?kind=mail&after=acme");
+  assertEquals(rest, { groups: [{ name: "vip", overrides: { groupConcurrency: 7 } }] });
+
+  await worker.schedule(Mails, "evening").set({ cron: "0 18 * * *", timeZone: "America/Los_Angeles", input: "vip" });
+  const backfill = { action: "backfill", kind: "mail", schedule: "evening", from: "2026-01-01", to: "2026-01-02" };
+  const { keys } = (await post(backfill)).body;
+  assertEquals(keys, ["evening@2026-01-02T02:00:00.000Z", "evening@2026-01-03T02:00:00.000Z"]);
+  for (const key of keys) await worker.at(Mails, key).result();
+  const { times, newTimes } = await read("backfill.json?kind=mail&schedule=evening&from=2026-01-01&to=2026-01-03");
+  assertEquals({ times: times.length, newTimes }, { times: 3, newTimes: [Date.parse("2026-01-03T18:00-08:00")] });
 });
 
 Deno.test("Another replica groups failures by cause, searches long errors, and repairs one group", async () => {

@@ -84,7 +84,7 @@ Deno.test("jobs that have failed for good are grouped by error, without rejectio
   assertEquals((await failures()).at(-1), "1 The workflow has timed out after # ms");
   const { total, groups, undone } = await read("troubles.json");
   assertEquals([total, groups], [0, []], "scripts that alert on these fields see no change");
-  assertEquals(undone, [{ kind: "mail", count: 14, isPartial: false }]);
+  assertEquals(undone, [{ kind: "mail", count: 14, failed: 10, isPartial: false }]);
   await run("sleeps", "cancelled later");
   await sim.advance(FAILED_RECENTLY_MS + 60_000);
   assertEquals(await failures(), []);
@@ -137,7 +137,11 @@ Deno.test("a failure is no longer listed once a fork has taken over its work", a
   await post({ action: "fork", kind: "mail", key: "1", to: "1b" });
   assertEquals(await failures(), [`1 ${OUTAGE}`]);
   const rows = await engineOf(memory).findUndone({ kind: "mail", before: { endedAt: 1e15, stream: "" }, limit: 9 });
-  assertEquals(rows.map(({ tags }) => tags).sort(), ['["forked"]', "[]"], "The tag is stored");
+  assertEquals(
+    rows.map(({ tags }) => tags).sort(),
+    ['["step \\"send\\"","forked"]', '["step \\"send\\""]'],
+    "The tag is stored",
+  );
 });
 
 Deno.test("a failure is listed behind any number of workflows that started later and ended earlier", async () => {
@@ -151,7 +155,12 @@ Deno.test("a failure is listed behind any number of workflows that started later
   const { read, failures } = await start("a");
   await sim.advance(1_000);
   assertEquals(await failures(), ['1 Step "a" failed once']);
-  assertEquals((await read("troubles.json")).undone, [{ kind: "mail", count: UNDONE_READ_MAX, isPartial: true }]);
+  assertEquals((await read("troubles.json")).undone, [{
+    kind: "mail",
+    count: UNDONE_READ_MAX,
+    failed: 1,
+    isPartial: true,
+  }]);
 });
 
 Deno.test("a count of earlier failures says that it is cut", async () => {

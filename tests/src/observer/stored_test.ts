@@ -698,7 +698,7 @@ Deno.test("filters match exactly, and an empty result hints at a stray space or 
     "workflows.json?kind=order&tag=customer=ada%20": /"workflows":\[\].*tag value .*ada .* ends with white space/,
     "workflows.json?kind=order&tag=%20customer=ada": /tag name .* begins with white space/,
     "count.json?kind=order&error=a%20bug%0D": /"count":0.*error text .* ends with/,
-    "count.json?kind=order&since=1h&until=2h": /"count":0.*since.* is not before/,
+    "count.json?kind=order&since=1h&until=2h": /"count":0.*ends before it begins/,
     "keys.json?kind=order&prefix=1%20": /prefix .* ends with/,
     "keys.json?prefix=%201": /prefix .* begins with/,
     "schedules.json?prefix=a%20": /prefix .* ends with/,

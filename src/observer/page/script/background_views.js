@@ -38,7 +38,7 @@ const OVERDUE_MS = 60_000;
 export async function schedulesView(query, known) {
   /** @type {SchedulesDocument} */
   const { schedules, next, hint } = await readRoute("schedules", query);
-  const empty = nothingFound("There are no schedules.", hint);
+  const empty = nothingFound(query.size === 0 ? "There are no schedules." : "No schedule matches.", hint);
   const table = listing(schedules, { keyOf: ({ kind, name }) => `${kind}/${name}`, empty }, {
     "Schedule": ({ name }) => box("strong", "", html("bdi", {}, name)),
     "Workflow": ({ kind, isUnhosted }) => isUnhosted ? [kind, " ", box("span", "soft", "no node hosts it")] : kind,
@@ -60,13 +60,13 @@ export async function schedulesView(query, known) {
     "Waiting": schedules.some(({ waiting }) => waiting > 0) && (({ waiting }) => count(waiting)),
     "Skipped": ({ skipped }) => count(skipped),
     "Actions": (known.control || known.admin) &&
-      (({ kind, name, isPaused, isEnded, from, until, ...runs }) =>
+      (({ kind, name, isPaused, isEnded, from, until, timeZone, ...runs }) =>
         box(
           "div",
           "actions",
           known.control && !isEnded && scheduleButton(isPaused ? "resume" : "pause", kind, name),
           known.control && scheduleButton("trigger", kind, name),
-          known.admin && backfillButton(kind, name, { from, until }, known.at),
+          known.admin && backfillButton(kind, name, { from, until, timeZone }, known.at),
           known.admin && deleteScheduleButton(kind, name, runs),
         )),
   });
@@ -76,7 +76,11 @@ export async function schedulesView(query, known) {
   ];
   const parts = [
     viewHead(["Schedules"], [readOnlyNote(known)]),
-    filterForm(field("Name begins with", { name: "prefix", value: query.get("prefix") ?? "" })),
+    filterForm(
+      // Only the pages of a long list have a kind, so a new filter searches all kinds again.
+      html("input", { type: "hidden", name: "kind" }),
+      field("Name begins with", { name: "prefix", value: query.get("prefix") ?? "" }),
+    ),
     card(query.get("kind") ?? "All kinds", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
   ];
   return { title: "Schedules", parts };

@@ -215,8 +215,9 @@ function statusOf({ status, tries }) {
 }
 
 /** @param {WorkflowState} workflow */
-function stepText({ step, done, error, tries }) {
-  const parts = [step ?? "", tries > 0 ? plural(tries, "attempt") : "", `${count(done)} done`];
+function stepText({ status, step, done, error, tries }) {
+  // The code may hold a workflow after the step that has begun last.
+  const parts = [step && status === "held" ? `at or after ${step}` : step ?? "", tries > 0 ? plural(tries, "attempt") : "", `${count(done)} done`];
   return [parts.filter(Boolean).join(", "), error ?? ""].filter(Boolean).join("\n");
 }
 

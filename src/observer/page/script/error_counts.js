@@ -1,10 +1,10 @@
 // @ts-check
 /**
- * The distinct errors of a group of workflows or actors, with their counts.
+ * The distinct errors and steps of a group of workflows or actors, with their counts.
  * @module
  */
 
-/** @import { DistinctErrors, ErrorCount } from "../../stored/documents.ts" */
+/** @import { CountDocument, DistinctErrors, ErrorCount } from "../../stored/documents.ts" */
 /** @import { Part } from "./parts.js" */
 
 import { count, plural } from "./format.js";
@@ -22,4 +22,16 @@ export function drawErrorCounts({ errors = [], distinctErrors = 0 }, choose) {
   );
   const rest = distinctErrors - shown.length;
   return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", `and ${plural(rest, "other error")}`));
+}
+
+/**
+ * @param {CountDocument} counted
+ * @param {(step: string) => Part} choose Draws the control that selects the workflows at one step.
+ */
+export function drawStepCounts({ steps = [], distinctSteps = 0 }, choose) {
+  const rows = steps.map(({ step, count: n }) =>
+    box("div", "error-count", box("strong", "", `${count(n)} ×`), box("div", "lines", `at the step "${step}"`), choose(step))
+  );
+  const rest = distinctSteps - steps.length;
+  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", `and ${plural(rest, "other step")}`));
 }

@@ -18,27 +18,28 @@ import { queueOf } from "./tallies.js";
  * @param {TroublesDocument} troubles
  * @param {StoredKinds} known
  */
-export function drawJobs({ failed = [], recentFailures, undone }, { kinds, control, data }) {
+export function drawJobs({ recentFailures, undone }, { kinds, control, data }) {
   const mayList = control || data;
   const rows = kinds.filter(({ type }) => type === "workflow").map(({ name: kind, hasQueue }) => ({
     kind,
     hasQueue,
     queue: queueOf(kind),
-    undone: mayList ? undone.find((one) => one.kind === kind) : undefined,
-    failed: failed.find((one) => one.kind === kind)?.count ?? 0,
-  })).filter(({ hasQueue, failed, undone }) => hasQueue || failed || undone?.count);
+    undone: undone.find((one) => one.kind === kind),
+  })).filter(({ hasQueue, undone }) => hasQueue || (mayList ? undone?.count : undone?.failed));
   if (rows.length === 0) return [];
   const hasQueues = rows.some(({ hasQueue }) => hasQueue);
   const title = html("h2", { id: "jobs-title", title: hintOf("Jobs") }, "Jobs");
   return [
-    box("header", "panel-head", title, box("p", "note", "failures are counted since each node started")),
+    box("header", "panel-head", title, box("p", "note", "failed jobs are among the undone")),
     listing(rows, { keyOf: ({ kind }) => kind, empty: "" }, {
       Kind: ({ kind }) => html("bdi", {}, kind),
       Running: hasQueues && (({ queue }) => queue === undefined ? "–" : count(queue.running)),
       Waiting: hasQueues && (({ kind, queue }) => countLink(queue?.waiting, addressOf("queues", { kind }))),
       Delayed: rows.some(({ queue }) => queue?.delayed) && (({ queue }) => queue ? count(queue.delayed ?? 0) : "–"),
-      Failed: ({ kind, failed }) =>
-        box("span", failed > 0 && recentFailures.some((one) => one.kind === kind) ? "tally bad" : "", count(failed)),
+      Failed: ({ kind, undone }) => {
+        const tone = recentFailures.some((one) => one.kind === kind) ? "tally bad" : "";
+        return undone === undefined ? "–" : box("span", tone, count(undone.failed) + (undone.isPartial ? "+" : ""));
+      },
       Undone: mayList &&
         (({ kind, undone }) =>
           countLink(undone?.count, addressOf("workflows", { kind, status: "undone" }), undone?.isPartial)),

@@ -47,8 +47,8 @@ class Page {
   #durable = new Durable();
   #logs = new Logs((id) => this.#reveal(id));
   #news = new News();
-  #status = new Status();
   #views = new Views(() => this.#showView());
+  #status = new Status(() => this.#views.ageMs);
   /** @type {string | undefined} */
   #selected;
 

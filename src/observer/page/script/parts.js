@@ -15,7 +15,8 @@ import { ago, dateAndTime, localDate, span } from "./format.js";
  * @typedef {Node | string | false | undefined} Part
  *
  * A view that has been drawn. If it shows counts, `redraw` draws it again with those that have arrived since.
- * @typedef {{ title: string, parts: Part[], redraw?: () => Part[] }} Drawing
+ * `ageMs` is how old its data was when the server sent it.
+ * @typedef {{ title: string, parts: Part[], redraw?: () => Part[], ageMs?: number }} Drawing
  *
  * Reads what the query names, and draws it.
  * @typedef {(query: URLSearchParams, known: StoredKinds) => Promise<Drawing>} StoredView
@@ -37,6 +38,7 @@ const LOOKS = {
   "waiting": ["accent", "idle"],
   "waiting for the queue": ["calm", "idle"],
   "delayed": ["calm", "idle"],
+  "irreversible": ["calm", "chevron"],
   "done": ["good", "up"],
   "active": ["good", "up"],
   "cancelled": ["calm", "close"],

@@ -129,9 +129,14 @@ export function groupLimitsButton(queue, row) {
   return actionButton("Limits", open);
 }
 
+/** How many unfinished jobs a group has. @param {GroupRow} group */
+export function jobCountOf({ running, idle = 0, waiting, delayed = 0 }) {
+  return running + idle + waiting + delayed;
+}
+
 /** Any name can be paused or limited, so a misspelt one must stand out. @param {GroupRow | undefined} group */
 export function noJobsNote(group) {
-  if (group === undefined || group.running + (group.idle ?? 0) + group.waiting + (group.delayed ?? 0) > 0) return false;
+  if (group === undefined || jobCountOf(group) > 0) return false;
   return box("p", "reason warn", "This group has no jobs. Check the spelling and the letter case of its name.");
 }
 

@@ -4,14 +4,14 @@
  * @module
  */
 
-/** @import { GroupRow, QueueRow, StoredKinds } from "../../stored/documents.ts" */
+/** @import { GroupRow, OverridesDocument, QueueRow, StoredKinds } from "../../stored/documents.ts" */
 /** @import { Part, StoredView } from "./parts.js" */
 
-import { addressWith } from "./address.js";
+import { addressOf, addressWith } from "./address.js";
 import { html } from "./dom.js";
 import { count, duration, plural } from "./format.js";
-import { badge, box, card, facts, field, filterForm, linkTo, listing, viewHead, when } from "./parts.js";
-import { changeLimitButton, groupLimitsButton, noJobsNote, pauseButtons, resetLimitButton } from "./queue_buttons.js";
+import { badge, box, card, facts, field, filterForm, linkTo, listing, pager, viewHead, when } from "./parts.js";
+import { changeLimitButton, groupLimitsButton, jobCountOf, noJobsNote, pauseButtons, resetLimitButton } from "./queue_buttons.js";
 import { GROUP_LIMIT_NAMES, LIMIT_NAMES, LIMITS, limitText } from "./queue_limits.js";
 import { readRoute } from "./requests.js";
 
@@ -23,7 +23,22 @@ export async function queuesView(query, known) {
   const empty = queues.length === 0 && box("p", "soft", "No kind of workflow has a queue.");
   const note = queues.length > 0 && !known.admin &&
     box("p", "soft", "To pause or limit a queue, pass ", box("code", "", "admin: true"), " to the observer.");
-  return { title: "Queues", parts: [viewHead(["Queues"], [note]), ...cards, empty] };
+  const ageMs = Math.max(0, ...queues.map(({ countAgeMs = 0 }) => countAgeMs));
+  return { title: "Queues", ageMs, parts: [viewHead(["Queues"], [note]), ...cards, empty] };
+}
+
+/** All groups of one queue that have limits of their own, or are paused. @type {StoredView} */
+export async function overridesView(query, { at }) {
+  /** @type {OverridesDocument} */
+  const { groups, next } = await readRoute("overrides", query);
+  const kind = query.get("kind") ?? "";
+  const table = listing(groups, { keyOf: ({ name }) => name, empty: "No group has its own limits, or is paused." }, {
+    "Group": ({ name }) => html("a", { href: addressOf("queues", { kind, group: name }), dir: "auto" }, name),
+    "Status": (group) => drawPause(group, at),
+    "Own limits": ownLimitsText,
+  });
+  const title = "Groups that have their own limits, or are paused";
+  return { title, parts: [viewHead([title]), card(kind, [], table, pager(query, next))] };
 }
 
 /**
@@ -89,7 +104,7 @@ function drawLimits(queue, { admin }) {
  * @returns {Part[]}
  */
 function drawGroups(queue, sought, { admin, at }) {
-  const { kind, groups, hasGroups, otherGroups, pausedGroups = 0 } = queue;
+  const { kind, groups, hasGroups, otherGroups, pausedGroups = 0, overriddenGroups = 0 } = queue;
   if (groups === undefined) {
     return [hasGroups && box("p", "empty", "Groups are not shown, because the observer has hide, or lacks data.")];
   }
@@ -101,14 +116,10 @@ function drawGroups(queue, sought, { admin, at }) {
     field("Find a group by its exact name", { name: "group", value: sought ?? "" }),
   );
   if (sought !== null) search.append(html("a", { href: addressWith({ group: undefined }) }, "Show all groups"));
-  const largestFirst = groups.toSorted((a, b) => b.waiting - a.waiting);
+  const largestFirst = groups.toSorted((a, b) => jobCountOf(b) - jobCountOf(a));
   const table = hasNames && listing(largestFirst, { keyOf: ({ name }) => name, empty: "" }, {
     "Group": ({ name }) => html("bdi", {}, name),
-    "Status": groups.some(({ isPaused }) => isPaused) &&
-      (({ isPaused, pausedUntil }) => [
-        isPaused && badge("paused"),
-        pausedUntil !== undefined && box("span", "soft", " ends ", when(pausedUntil, at)),
-      ]),
+    "Status": groups.some(({ isPaused }) => isPaused) && ((group) => drawPause(group, at)),
     "Running": ({ running }) => count(running),
     "Idle": groups.some(({ idle }) => idle !== undefined) && (({ idle = 0 }) => count(idle)),
     "Waiting": ({ waiting }) => count(waiting),
@@ -120,14 +131,26 @@ function drawGroups(queue, sought, { admin, at }) {
   });
   if (sought !== null) return [search, noJobsNote(groups[0]), table];
   const otherPaused = pausedGroups - groups.filter(({ isPaused }) => isPaused).length;
+  const otherOverridden = overriddenGroups - groups.filter(({ overrides }) => overrides).length;
   const unlisted = [
-    otherGroups !== undefined && `${plural(otherGroups, "more group")} with jobs, but no more waiting ones than these`,
+    otherGroups !== undefined && `${plural(otherGroups, "more group")} with unfinished jobs`,
     otherPaused > 0 && plural(otherPaused, "more paused group"),
+    otherOverridden > 0 && `${plural(otherOverridden, "more group")} with own limits`,
   ].filter(Boolean);
-  return [search, table, unlisted.length > 0 && box("p", "empty", `Not listed: ${unlisted.join("; ")}.`)];
+  const all = otherPaused + otherOverridden > 0 &&
+    html("a", { href: addressOf("overrides", { kind }) }, "List all own limits and pauses");
+  return [search, table, unlisted.length > 0 && box("p", "empty", `Not listed: ${unlisted.join("; ")}. `, all)];
 }
 
-/** @param {GroupRow} group */
+/**
+ * @param {OverridesDocument["groups"][number]} group
+ * @param {number} now
+ */
+function drawPause({ isPaused, pausedUntil }, now) {
+  return [isPaused && badge("paused"), pausedUntil !== undefined && box("span", "soft", " ends ", when(pausedUntil, now))];
+}
+
+/** @param {Pick<GroupRow, "overrides">} group */
 function ownLimitsText({ overrides = {} }) {
   return GROUP_LIMIT_NAMES.filter((name) => name in overrides)
     .map((name) => `${name.replace("group", "").toLowerCase()}: ${limitText(overrides[name])}`).join(", ");

@@ -6,6 +6,7 @@
 
 /** @import { HoldAdvice, ShownHistoryEntry, WorkflowDocument } from "../../stored/documents.ts" */
 /** @import { Part } from "./parts.js" */
+/** @import { Repair } from "./repair_dialog.js" */
 
 import { addressOf, queryOf } from "./address.js";
 import { actionButton, box, errorBlock, field } from "./parts.js";
@@ -47,7 +48,8 @@ const WORKFLOW_REPAIRS = {
     confirm: "Cancel workflow",
     effect: "The workflow is cancelled, and so are the children that only it is waiting for, except in a " +
       "shield. Completed steps that have an undo are undone in reverse order.",
-    warning: "A step that has started may still take effect. If it has no undo, that effect stays.",
+    warning: "A step that has started may still take effect, and a failing one may still be tried. It is then " +
+      "undone. If it has no undo, its effect stays.",
     isFinal: true,
   },
   terminate: {
@@ -90,8 +92,9 @@ const WITHOUT_MATCHING_CODE = {
 };
 
 /**
- * One workflow, or all that match a filter, which `subject` then puts into words.
- * @typedef {{ kind: string, key: string } | { kind: string, filter: URLSearchParams, subject: string }} Workflows
+ * One workflow as it was at the time `seenAt`, or all that match a filter, which `subject` then puts into words.
+ * @typedef {Pick<WorkflowDocument, "kind" | "key" | "seenAt">} OneWorkflow
+ * @typedef {OneWorkflow | { kind: string, filter: URLSearchParams, subject: string }} Workflows
  */
 
 /**
@@ -103,6 +106,8 @@ const WITHOUT_MATCHING_CODE = {
  * @property {string | undefined} [warning] The main danger, if it depends on the workflow.
  * @property {HoldAdvice | undefined} [advice] What helps the workflow, or one of the workflows, if it is held.
  * @property {Part[]} [notes] The other caveats that apply.
+ * @property {Repair["alternative"]} [alternative]
+ * @property {Repair["narrowed"]} [narrowed]
  */
 
 /**
@@ -112,10 +117,10 @@ const WITHOUT_MATCHING_CODE = {
  * @param {ButtonOptions} [options]
  */
 export function workflowButton(action, target, options = {}) {
-  const { label, isPrimary, warning, advice, notes = [] } = options;
+  const { label, isPrimary, warning, advice, alternative, narrowed, notes = [] } = options;
   const { kind } = target;
   const repair = WORKFLOW_REPAIRS[action];
-  const key = "key" in target ? target.key : undefined;
+  const { key, seenAt } = "key" in target ? target : {};
   const which = "key" in target ? { subject: `${kind}/${key}` } : { subject: target.subject, filter: target.filter };
   const verb = (key === undefined ? VERBS_FOR_MANY[action] : undefined) ?? repair.verb;
   const subject = action.startsWith("skip") && key !== undefined ? `of ${which.subject}` : which.subject;
@@ -133,7 +138,9 @@ export function workflowButton(action, target, options = {}) {
       verb,
       subject,
       done,
-      body: action === "skipUndo" ? { action: "skip", isUndo: true, kind, key } : { action, kind, key },
+      narrowed,
+      ...alternative && { alternative },
+      body: { ...action === "skipUndo" ? { action: "skip", isUndo: true } : { action }, kind, key, seenAt },
       fields: [...notes, ...fieldsOf(action, key, options)],
     });
   return actionButton(
@@ -158,6 +165,11 @@ function textsWithoutMatchingCode(action, isMany, { remedy }) {
 /** Whether a filter selects by error. @param {URLSearchParams} filter */
 export function searchesErrors(filter) {
   return ["error", "cause", "errorId", "failedSince"].some((name) => filter.has(name));
+}
+
+/** Whether a workflow is held by its code, so that it has no step to skip. @param {WorkflowDocument} workflow */
+export function isHeldByCode({ status, entries }) {
+  return status === "held" && !entries.some((entry) => entry.status === "held");
 }
 
 /**
@@ -199,10 +211,13 @@ export function rerunButton(target, { control }, { step, note } = {}) {
   const isWide = "filter" in target && !searchesErrors(target.filter);
   const caveat = "Refused, cancelled and terminated workflows count as undone too, so filter by the error. ";
   const notes = [box("p", "", isWide && caveat, advice), note];
-  const fork = workflowButton("fork", target, { step, label: "Fork instead", needsStep: true, notes });
-  fork.addEventListener("click", () => fork.closest("dialog")?.close(), { capture: true });
-  const offer = control ? [box("p", "", "A fork can keep the steps that were not undone."), box("p", "", fork)] : [];
-  return workflowButton("rerun", target, { notes: [...notes, ...offer] });
+  /** @type {Repair["alternative"]} */
+  const alternative = (narrowed) => {
+    const fork = workflowButton("fork", target, { step, label: "Fork instead", needsStep: true, notes, narrowed });
+    fork.addEventListener("click", () => fork.closest("dialog")?.close(), { capture: true });
+    return [box("p", "", "A fork can keep the steps that were not undone."), box("p", "", fork)];
+  };
+  return workflowButton("rerun", target, { notes, alternative: control ? alternative : undefined });
 }
 
 /**
@@ -211,10 +226,10 @@ export function rerunButton(target, { control }, { step, note } = {}) {
  * @param {WorkflowDocument} workflow
  * @param {ShownHistoryEntry} [sleep]
  */
-export function wakeButton({ kind, key, status, isPaused, entries, total }, sleep) {
+export function wakeButton({ kind, key, seenAt, status, isPaused, entries, total }, sleep) {
   if (isPaused || status === "held") return false;
   // The name makes a repeated request harmless, because it cannot end the next wait.
-  const body = { action: "wake", kind, key, name: sleep?.name ?? "delay" };
+  const body = { action: "wake", kind, key, seenAt, name: sleep?.name ?? "delay" };
   if (sleep === undefined) {
     const effect = "The start delay ends now. If the kind has a queue, the workflow then waits for its turn there.";
     const news = () => `Ended the delay of ${kind}/${key}`;

@@ -40,10 +40,19 @@ export async function* sendRepair(repair, signal) {
   }
 }
 
-/** What went wrong with a request. @param {unknown} error */
-export function problemOf(error) {
+/**
+ * What went wrong with a request.
+ * @param {unknown} error
+ * @param {Element} [form] Has the inputs of the request.
+ */
+export function problemOf(error, form) {
   if (error instanceof TypeError) return `The server cannot be reached (${error.message}).`;
-  return error instanceof Error ? error.message : `${error}`;
+  const text = error instanceof Error ? error.message : `${error}`;
+  // The routes name their parameters, whereas the operator knows the labels of the inputs.
+  return text.replace(/: confirm with "count": \d+$/, ".").replace(/^"(\w+)"/, (quoted, name) => {
+    const label = form?.querySelector(`label:has(> [name="${name}"]) > span`)?.textContent;
+    return label ? `"${label.replace(/ \(.*/, "")}"` : quoted;
+  });
 }
 
 /** @param {Response} response */

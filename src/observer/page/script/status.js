@@ -14,8 +14,12 @@ import { badText, healthOf } from "./members.js";
 /** The text for an end that has no other reason. */
 const SYSTEM_ENDED = "The system has ended.";
 
+/** Stored data is read every two seconds. Data that is older than this is not called live. */
+const LIVE_MS = 6_000;
+
 /** The status of the page. */
 export class Status {
+  #ageMs;
   #pill = byId("connection");
   #text = byId("connection-text");
   #banner = byId("banner");
@@ -30,6 +34,11 @@ export class Status {
   #isPaused = false;
   /** The parts of the tab's title. */
   #title = { view: "", troubled: 0, name: "", bad: "" };
+
+  /** @param {() => number} ageMs Tells how old the stored data on the page is. */
+  constructor(ageMs) {
+    this.#ageMs = ageMs;
+  }
 
   /** Keeps the ages right while nothing comes. */
   start() {
@@ -86,7 +95,9 @@ export class Status {
   }
 
   #render() {
-    const shown = this.#isPaused && this.#status === "live" ? "paused" : this.#status;
+    const freshness = this.#ageMs() > LIVE_MS ? "old" : "live";
+    const connected = this.#isPaused ? "paused" : freshness;
+    const shown = this.#status === "live" ? connected : this.#status;
     setAttribute(this.#pill, "data-status", shown);
     setText(this.#text, this.#pillText(shown));
     const banner = this.#bannerTextOf();
@@ -94,8 +105,9 @@ export class Status {
     if (banner !== "") setText(this.#bannerText, banner);
   }
 
-  /** @param {ConnectionStatus | "paused"} shown */
+  /** @param {ConnectionStatus | "paused" | "old"} shown */
   #pillText(shown) {
+    if (shown === "old") return `Updated ${span(this.#ageMs())} ago`;
     if (shown === "paused") return `Paused for ${span(performance.now() - this.#pausedAt)}`;
     return { connecting: "Connecting", live: "Live", lost: "Connection lost", ended: "Ended" }[shown];
   }

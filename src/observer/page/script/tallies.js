@@ -13,7 +13,7 @@ import { readRoute } from "./requests.js";
 
 /** How long a view waits for its counts, so that fast ones appear together with it. */
 const TALLY_WAIT_MS = 400;
-/** A slow count of workflows is repeated after this multiple of its time. */
+/** A count of workflows that is slow twice in a row is repeated after this multiple of its time. */
 const TALLY_PAUSE_FACTOR = 50;
 /** Counts that are kept: those of the last few filters, and of the queues. */
 const TALLIES_MAX = 256;
@@ -22,11 +22,28 @@ const TALLIES_MAX = 256;
 export const TALLIES = new EventTarget();
 
 /**
- * The latest responses, by route and query.
- * @type {Map<string, { response?: Partial<CountDocument & { queues: QueueRow[] }>, staleAt: number }>}
+ * The latest response to one query. Times are those of `performance.now()`.
+ * @typedef {object} Tally
+ * @property {Partial<CountDocument & { queues: QueueRow[] }>} [response]
+ * @property {number} readAt When the request for that response was made.
+ * @property {number} tookMs
+ * @property {number} staleAt When it is read again.
  */
+
+/** By route and query. @type {Map<string, Tally>} */
 const tallies = new Map();
-REPAIRS.addEventListener("repaired", () => tallies.clear());
+/** Those that the present view has asked for. @type {Set<Tally>} */
+const shown = new Set();
+addEventListener("hashchange", () => shown.clear());
+REPAIRS.addEventListener("repaired", () => {
+  tallies.clear();
+  shown.clear();
+});
+
+/** When the oldest count of the present view was read. */
+export function countedAt() {
+  return Math.min(...Array.from(shown, ({ readAt, response }) => readAt - (response?.queues?.[0]?.countAgeMs ?? 0)));
+}
 
 /** How many workflows match a filter; undefined while that is not known. @param {URLSearchParams} filter */
 export function tallyOf(filter) {
@@ -55,7 +72,8 @@ export function countQueue(kind) {
  */
 async function readTally(route, query, pauseFactor) {
   const id = `${route}?${query}`;
-  const tally = tallies.get(id) ?? { staleAt: 0 };
+  const tally = tallies.get(id) ?? { readAt: Infinity, tookMs: 0, staleAt: 0 };
+  shown.add(tally);
   tallies.delete(id);
   tallies.set(id, tally);
   if (tallies.size > TALLIES_MAX) tallies.delete(tallies.keys().next().value ?? "");
@@ -65,7 +83,9 @@ async function readTally(route, query, pauseFactor) {
   let isLate = false;
   // If the filter is wrong or the store is away, the list says so.
   const read = readRoute(route, query).catch(() => ({})).then((response) => {
-    Object.assign(tally, { response, staleAt: isLate ? start + (performance.now() - start) * pauseFactor : 0 });
+    const tookMs = performance.now() - start;
+    const staleAt = isLate ? start + Math.min(tookMs, tally.tookMs) * pauseFactor : 0;
+    Object.assign(tally, { response, readAt: start, tookMs, staleAt });
     if (isLate) TALLIES.dispatchEvent(new Event("counted"));
   });
   await Promise.race([read, new Promise((resolve) => setTimeout(resolve, TALLY_WAIT_MS))]);

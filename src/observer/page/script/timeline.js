@@ -11,7 +11,7 @@ import { sendButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
 import { count, dateAndTime, duration, localDate, plural, span, timeOrDay } from "./format.js";
 import { badge, box, card, errorBlock, facts, hasEnded, keyed, linkTo, pageLink, toneOf, when } from "./parts.js";
-import { skipButton, wakeButton, workflowButton } from "./repairs.js";
+import { isHeldByCode, skipButton, wakeButton, workflowButton } from "./repairs.js";
 import { TimeAxis } from "./time_axis.js";
 import { valueLine, valueTree } from "./value_view.js";
 
@@ -140,19 +140,19 @@ function drawLabel(entry, workflow, { at, kinds }) {
  * @param {StoredKinds} known
  */
 function drawEntry(entry, workflow, known) {
-  const { kind, key, status, entries } = workflow;
+  const { status, entries } = workflow;
   const isAwaited = entry.kind === "receive" && entry.status === "pending";
   const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
-  const isSkippable = !hasEnded(status) && /^(step|call)$/.test(entry.kind) &&
+  const isSkippable = !hasEnded(status) && !isHeldByCode(workflow) && /^(step|call)$/.test(entry.kind) &&
     /^(pending|failing|held|undoing)$/.test(entry.status);
   const isFirstOfMany = entries.some((other) => other.name === `${name}#2`);
   const buttons = [
     !hasEnded(status) && entry.kind === "sleep" && entry.status === "pending" && wakeButton(workflow, entry),
-    isSkippable && skipButton(entry.status === "undoing" ? "skipUndo" : "skip", { kind, key }, workflow, entry),
+    isSkippable && skipButton(entry.status === "undoing" ? "skipUndo" : "skip", workflow, workflow, entry),
     isSkippable && entry.status === "held" && entry.hasUndo !== false &&
-    skipButton("skipUndo", { kind, key }, workflow, entry),
+    skipButton("skipUndo", workflow, workflow, entry),
     hasEnded(status) && entry.kind === "step" &&
-    workflowButton("fork", { kind, key }, { step: isFirstOfMany ? `${name}#1` : name, label: "Fork from here" }),
+    workflowButton("fork", workflow, { step: isFirstOfMany ? `${name}#1` : name, label: "Fork from here" }),
   ];
   const tries = failures.map((failure) => {
     const title = box(

@@ -16,10 +16,10 @@ import { count } from "./format.js";
 import { drawJobs } from "./jobs.js";
 import { present } from "./parts.js";
 import { patchChildren } from "./patch.js";
-import { queuesView } from "./queues_view.js";
+import { overridesView, queuesView } from "./queues_view.js";
 import { REPAIRS } from "./repair_dialog.js";
 import { problemOf, readRoute } from "./requests.js";
-import { countQueue, TALLIES } from "./tallies.js";
+import { countedAt, countQueue, TALLIES } from "./tallies.js";
 import { noteListed } from "./trouble.js";
 import { valueView } from "./value_view.js";
 import { workflowView } from "./workflow_view.js";
@@ -32,6 +32,7 @@ const VIEWS = new Map([
   ["actors", [actorsView, "actors"]],
   ["actor", [actorView, "actors"]],
   ["queues", [queuesView, "queues"]],
+  ["overrides", [overridesView, "queues"]],
   ["schedules", [schedulesView, "schedules"]],
   ["projections", [projectionsView, "projections"]],
   ["find", [findView, "none"]],
@@ -39,7 +40,10 @@ const VIEWS = new Map([
 ]);
 
 const REFRESH_MS = 2_000;
-/** A slow read is repeated after this multiple of its time, so that an open tab does not keep the service busy. */
+/**
+ * A read that is slow three times in a row is repeated after this multiple of its shortest time, so that an open tab
+ * does not keep the service busy.
+ */
 const REFRESH_FACTOR = 20;
 const REFRESH_MAX_MS = 60_000;
 /** A repair takes a moment to show its effect. */
@@ -47,12 +51,18 @@ const AFTER_REPAIR_MS = 1_200;
 
 /** Repeats a read while the tab is visible. */
 class Refresher {
+  /** When the data that is shown was current, by `performance.now()`. */
+  readAt = Infinity;
   #read;
   #round = 0;
+  #latestMs = [0, 0, 0];
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
 
-  /** @param {(isCurrent: () => boolean) => Promise<void>} read Never rejects. */
+  /**
+   * @param {(isCurrent: () => boolean) => Promise<number | false>} read Never rejects. If it draws, it resolves with the
+   * age that the data had on the server.
+   */
   constructor(read) {
     this.#read = read;
   }
@@ -63,9 +73,12 @@ class Refresher {
     const isCurrent = () => round === this.#round;
     clearTimeout(this.#timer);
     const start = performance.now();
-    await this.#read(isCurrent);
-    const pacedMs = Math.min(REFRESH_MAX_MS, Math.max(REFRESH_MS, (performance.now() - start) * REFRESH_FACTOR));
-    if (isCurrent()) this.#timer = setTimeout(() => document.hidden || this.now(), nextMs ?? pacedMs);
+    const ageMs = await this.#read(isCurrent);
+    if (!isCurrent()) return;
+    if (ageMs !== false) this.readAt = start - ageMs;
+    this.#latestMs = [...this.#latestMs.slice(1), performance.now() - start];
+    const pacedMs = Math.min(REFRESH_MAX_MS, Math.max(REFRESH_MS, Math.min(...this.#latestMs) * REFRESH_FACTOR));
+    this.#timer = setTimeout(() => document.hidden || this.now(), nextMs ?? pacedMs);
   }
 }
 
@@ -93,6 +106,12 @@ export class Views {
 
   get isOverview() {
     return !VIEWS.has(currentAddress().view);
+  }
+
+  /** How old the oldest stored data is that the page shows. */
+  get ageMs() {
+    const { readAt } = this.isOverview ? this.#troubles : this.#view;
+    return Math.max(0, performance.now() - Math.min(readAt, countedAt()));
   }
 
   start() {
@@ -143,10 +162,13 @@ export class Views {
     const { view, query } = currentAddress();
     const [draw] = VIEWS.get(view) ?? [];
     const [node, problem] = [byId("view"), byId("view-problem")];
-    if (draw === undefined) return show(problem, false);
+    if (draw === undefined) {
+      show(problem, false);
+      return 0;
+    }
     try {
-      const { title, parts, redraw } = await draw(query, await readRoute("kinds"));
-      if (!isCurrent()) return;
+      const { title, parts, redraw, ageMs = 0 } = await draw(query, await readRoute("kinds"));
+      if (!isCurrent()) return false;
       patchView(parts);
       this.#redraw = redraw && (() => patchView(redraw()));
       if (this.#drawn !== location.hash) {
@@ -156,24 +178,27 @@ export class Views {
       [this.title, this.#drawn] = [title, location.hash];
       node.classList.remove("stale");
       show(problem, false);
+      this.#onChange();
+      return ageMs;
     } catch (error) {
-      if (!isCurrent()) return;
+      if (!isCurrent()) return false;
       this.#redraw = undefined;
       // A filter that was refused stays, so that it can be corrected.
       if (!this.#drawn.startsWith(`#/${view}`) || query.has("key") && this.#drawn !== location.hash) {
         node.replaceChildren();
       }
       node.classList.add("stale");
-      setText(problem, problemOf(error));
+      setText(problem, problemOf(error, node));
       show(problem, true);
+      this.#onChange();
+      return false;
     }
-    this.#onChange();
   }
 
   /** @param {() => boolean} isCurrent */
   async #readTroubles(isCurrent) {
     const read = await readTroubles();
-    if (!isCurrent() || read === undefined) return;
+    if (!isCurrent() || read === undefined) return false;
     const [troubles, known] = read;
     const { kinds } = known;
     const showsStore = known.data || known.control;
@@ -200,6 +225,7 @@ export class Views {
     patchChildren(byId("attention"), drawAttention(troubles, known).filter((part) => part instanceof Node));
     if (this.isOverview) this.#showJobs(troubles, known);
     this.#onChange();
+    return troubles.failuresAgeMs;
   }
 
   /**
@@ -224,7 +250,7 @@ function patchView(parts) {
 }
 
 /**
- * Undefined if the connection is lost, which the banner says.
+ * Undefined if the read fails. The page then shows the age of what it has.
  * @returns {Promise<[TroublesDocument, StoredKinds] | undefined>}
  */
 function readTroubles() {

@@ -24,7 +24,7 @@ import {
   viewHead,
   when,
 } from "./parts.js";
-import { PAUSE_FIRST, rerunButton, skipButton, wakeButton, workflowButton } from "./repairs.js";
+import { isHeldByCode, PAUSE_FIRST, rerunButton, skipButton, wakeButton, workflowButton } from "./repairs.js";
 import { readRoute } from "./requests.js";
 import { drawTimeline, nextAttemptText, sendButtons } from "./timeline.js";
 import { valueTree } from "./value_view.js";
@@ -52,6 +52,7 @@ export async function workflowView(query, known) {
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
     drawReason(workflow, known) || await drawChildTrouble(workflow, known),
+    drawIrreversible(workflow),
     drawAwaited(workflow, known),
     box("div", "panel", drawFacts(workflow, known)),
     box("div", "columns", drawTimeline(workflow, known), box("div", "aside", ...values)),
@@ -68,22 +69,43 @@ export async function workflowView(query, known) {
 function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent, waits, advice } = workflow;
   const send = known.admin && !hasEnded(status) && status !== "undoing" && sendButton({ kind, key });
-  const rerun = known.admin && status === "undone" &&
-    rerunButton({ kind, key }, known, { step: failedLastStep(workflow) });
+  const rerun = known.admin && status === "undone" && !hasPassedIrreversible(workflow) &&
+    rerunButton(workflow, known, { step: failedLastStep(workflow) });
   if (!known.control) return [send || rerun || readOnlyNote(known)];
-  if (hasEnded(status)) return [rerun, workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
+  if (hasEnded(status)) return [rerun, workflowButton("fork", workflow), workflowButton("delete", workflow)];
   return [
     waits === "delay" && wakeButton(workflow),
     send,
-    workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
-    status !== "undoing" && workflowButton("cancel", { kind, key }, { advice, notes: cancelNotes(workflow) }),
-    workflowButton("terminate", { kind, key }, {
+    workflowButton(isPaused ? "resume" : "pause", workflow, { isPrimary: isPaused }),
+    status !== "undoing" && !workflow.isIrreversible && workflowButton("cancel", workflow, { advice, notes: cancelNotes(workflow) }),
+    workflowButton("terminate", workflow, {
       notes: [
         parent &&
         box("p", "", "If ", linkTo("workflow", parent), " waits for it, that parent may fail and undo its own steps."),
       ],
     }),
   ];
+}
+
+/** Whether an irreversible step has succeeded, and not only begun. @param {WorkflowDocument} workflow */
+function hasPassedIrreversible({ irreversibleStep, entries }) {
+  const status = entries.find(({ name }) => name === irreversibleStep)?.status ?? "done";
+  return irreversibleStep !== undefined && (status === "done" || status === "skipped");
+}
+
+/**
+ * @param {WorkflowDocument} workflow
+ * @returns {Part}
+ */
+function drawIrreversible(workflow) {
+  const { irreversibleStep: step, status } = workflow;
+  const hasPassed = hasPassedIrreversible(workflow);
+  if (step === undefined || status === "done" || (status === "undone" && !hasPassed)) return false;
+  const title = hasPassed ? `Past the irreversible step "${step}".` : `The irreversible step "${step}" has begun.`;
+  const effect = hasPassed
+    ? "The workflow cannot be cancelled or rerun, and the steps before this one are never undone."
+    : "The workflow cannot be cancelled, unless this step fails for good.";
+  return keyed("irreversible", box("section", "reason calm", html("h3", {}, title), box("p", "", effect)));
 }
 
 /**
@@ -104,14 +126,16 @@ function failedLastStep({ entries, total, failedStep }) {
  */
 function cancelNotes({ entries, total, parent, isFailing, isPaused, step, advice }) {
   const done = entries.filter(({ status }) => status === "done" || status === "skipped");
-  /** @type {(title: string, hasUndo: boolean) => Part} */
-  const list = (title, hasUndo) => {
-    const names = done.filter((entry) => entry.hasUndo === hasUndo).map(({ name }) => name).reverse();
+  const begun = entries.filter(({ kind, status }) => kind === "step" && /^(pending|failing)$/.test(status));
+  /** @type {(title: string, some: typeof entries, hasUndo: boolean) => Part} */
+  const list = (title, some, hasUndo) => {
+    const names = some.filter((entry) => entry.hasUndo === hasUndo).map(({ name }) => name).reverse();
     return names.length > 0 && box("p", "", box("strong", "", title), ` ${names.join(", ")}`);
   };
   return [
-    list(advice?.needsOtherCode ? "Will be undone only by the matching code:" : "Will be undone:", true),
-    list("Will not be undone (no undo):", false),
+    list(advice?.needsOtherCode ? "Will be undone only by the matching code:" : "Will be undone:", done, true),
+    list("May still be tried, and will then be undone:", begun, true),
+    list("Will not be undone (no undo):", done, false),
     entries.length < total && box("p", "soft", "These lists cover only the steps on this page of the timeline."),
     isFailing && box("p", "", `If "${step}" is inside a race, map or shield, the undos may wait for its retries.`),
     isPaused && box("p", "", "The workflow is paused, so its undos wait until you resume it."),
@@ -127,8 +151,9 @@ function cancelNotes({ entries, total, parent, isFailing, isPaused, step, advice
  * @returns {Part}
  */
 function drawReason(workflow, { at, control }) {
-  const { kind, key, status, step, tries, error, held, isFailing, isPaused, isTerminated, entries, advice } = workflow;
-  const entry = entries.find(({ name, status }) => name === step && /^(failing|held|undoing)$/.test(status));
+  const { status, step, tries, error, held, isFailing, isPaused, isTerminated, entries, advice } = workflow;
+  const stuck = isHeldByCode(workflow) ? [] : entries.filter(({ status }) => /^(failing|held|undoing)$/.test(status));
+  const entry = stuck.find(({ name }) => name === step);
   const mayBeUndo = entry === undefined
     ? status === "undoing"
     : entry.status === "undoing" || entry.status === "held" && entry.hasUndo !== false;
@@ -139,14 +164,14 @@ function drawReason(workflow, { at, control }) {
   const repairs = control && box(
     "div",
     "actions",
-    workflowButton("retry", { kind, key }, {
+    workflowButton("retry", workflow, {
       advice,
       isPrimary: status === "held" && !advice?.needsOtherCode,
       notes: [isPaused && box("p", "", "No step or undo starts until you resume the workflow.")],
     }),
     (entry !== undefined || isFailing) && entry?.status !== "undoing" &&
-      skipButton("skip", { kind, key }, workflow, entry),
-    mayBeUndo && skipButton("skipUndo", { kind, key }, workflow, entry),
+      skipButton("skip", workflow, workflow, entry),
+    mayBeUndo && skipButton("skipUndo", workflow, workflow, entry),
   );
   // In the dialog of a skip, this advice would come after the work was done.
   const byHand = !isPaused && box("p", "soft", PAUSE_FIRST);
@@ -162,7 +187,8 @@ function drawReason(workflow, { at, control }) {
     const outlook = box(
       "p",
       "soft",
-      "The workflow waits for a repair or a fix. A restart may retry it, and a timeout can still cancel it." +
+      "The workflow waits for a repair or a fix. A restart may retry it" +
+        (workflow.isIrreversible ? "." : ", and a timeout can still cancel it.") +
         (mayBeUndo ? " If a durable actor has rejected an undo, a retry gets the same answer." : ""),
     );
     return reason(

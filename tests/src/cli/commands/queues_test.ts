@@ -53,8 +53,26 @@ Deno.test("`cinema queues` counts delayed jobs, lists the fullest group first, a
   assertMatch(shown, /WAITING +DELAYED +LONGEST WAIT\nmail +paused +- +0 +- +24 +1 /);
   assertMatch(shown, /DELAYED +OVERRIDES\nzeta +active +0 +- +2 +1\b[^]*\nand 3 more; --group shows any of them\n$/);
   for (let n = 0; n < 25; n++) await entities.pauseQueue(Mails, { group: `empty-${n}` });
-  assertMatch(await ok(shop.cinema("queues mail")), /\nPaused groups that are not listed: 5\n$/);
+  assertMatch(await ok(shop.cinema("queues mail")), /\nPaused groups that are not listed: 5; --overrides lists all\n$/);
   assertMatch(await ok(shop.cinema("queues mail --group zeta")), /\nzeta .*\n$/);
+});
+
+Deno.test("`cinema queues` ranks groups by all their jobs, counts all others, and lists every override", async () => {
+  await using shop = await openShop();
+  const entities = shop.entities as Entities;
+  const Mails = workflow("mail", (_: { tenant: string; delay?: number }) => Promise.resolve());
+  entities.host(Mails, { queue: { group: ({ tenant }) => tenant }, delay: ({ delay = 0 }) => delay });
+  await entities.pauseQueue(Mails);
+  await entities.at(Mails, "now").start({ tenant: "waiting" });
+  const delayed = [...Array.from({ length: 22 }, (_, n) => `later-${n}`), "zeta", "zeta"];
+  await Promise.all(delayed.map((tenant, n) => entities.at(Mails, `${n}`).start({ tenant, delay: 3_600_000 })));
+  assertMatch(await ok(shop.cinema("queues mail")), /OVERRIDES\nzeta +active +0 +- +0 +2\b[^]*\nand 4 more;/);
+  const limited = Array.from({ length: 23 }, (_, n) => `vip-${n + 10}`);
+  for (const group of limited) await entities.limitQueue(Mails, { groupLimit: Infinity }, { group });
+  assertMatch(await ok(shop.cinema("queues mail")), /\nGroups with overrides that are not listed: 3;/);
+  const listed = await json(shop.cinema("queues mail --overrides --json"));
+  assertEquals(listed, limited.map((name) => ({ name, overrides: { groupLimit: null } })));
+  assertMatch(await ok(shop.cinema("queues mail --overrides")), /\nvip-32 +active +group-limit unlimited\n$/);
 });
 
 Deno.test("pausing a queue needs admin", async () => {

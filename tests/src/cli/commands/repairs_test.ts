@@ -200,7 +200,10 @@ Deno.test("--error finds text at the end of a long error, in a service and in a 
     }
     const { out, err } = await shop.cinema("rerun mail --error QUOTA --yes");
     assertEquals(out, "2 changed, 0 unchanged, 0 failed\n");
-    assertMatch(err, /^2 workflows match.\n( {2}1 with: Step "send" failed once: [ab] Dear.*\n){2}/);
+    assertMatch(
+      err,
+      /^2 workflows match.\n {2}2 at the step "send"\n( {2}1 with: Step "send" failed once: [ab] Dear.*quota\n){2}/,
+    );
     assertMatch(err, /Status now: 2 undone/);
   }
   assertEquals(await ok(withEnv({ CINEMA_DB: path })("list mail --error spam --count")), "1\n");
@@ -269,10 +272,44 @@ Deno.test("a repair with a filter prints the count, and changes nothing without 
   const onError = (text: string) => text.includes("[y/N]") && asked.resolve();
   assertEquals(await ok(cinema(pause, { stdin, isInteractive: true, onError })), "2 changed, 0 unchanged, 0 failed\n");
   assertEquals(await paused(), "2\n");
+  const counts = { total: 3, changed: 1, unchanged: 2, failed: 0, held: 0 };
+  const spared = [{ reason: "it is already paused, or has ended", count: 2, keys: ["1", "2"] }];
   assertEquals(await json(cinema(`${pause} --yes --json`)), [
-    { kind: "order", action: "pause", total: 3, changed: 1, unchanged: 2, failed: 0, held: 0, errors: [], holds: [] },
+    { kind: "order", action: "pause", ...counts, errors: [], holds: [], spared },
   ]);
   assertEquals(await ok(cinema("cancel order --tag customer=eve")), "0 changed, 0 unchanged, 0 failed\n");
+});
+
+Deno.test("--step selects workflows, and a repair names those that have moved on during its question", async () => {
+  await using shop = await openShop();
+  const entities = shop.entities as Entities;
+  const failsAt = new Map([["1", "charge"], ["2", "charge"], ["3", "notify"]]);
+  const Sales = workflow("sale", async (_: void, { key, step }) => {
+    for (const name of ["charge", "notify"]) {
+      const request = () => failsAt.get(key) === name ? Promise.reject(new Error("fetch failed")) : undefined;
+      await step(name, request, { backoff: () => 3_600_000 });
+    }
+  });
+  entities.host(Sales);
+  for (const key of failsAt.keys()) await entities.at(Sales, key).start();
+  await until(async () => await entities.count(Sales, { isFailing: true }) === 3);
+  assertMatch(await ok(shop.cinema("list sale --step notify")), /^KEY.*\n3 .* notify: fetch failed\n$/);
+  const asked = Promise.withResolvers<void>();
+  const stdin = ReadableStream.from((async function* () {
+    await asked.promise;
+    const askedAt = Date.now();
+    await until(() => Date.now() > askedAt + 1);
+    await entities.at(Sales, "2").skip("charge", void failsAt.set("2", "notify"));
+    await until(async () => await entities.count(Sales, { step: "notify" }) === 2);
+    yield new TextEncoder().encode("y\n");
+  })());
+  let notes = "";
+  const onError = (text: string) => (notes += text).includes("[y/N]") && asked.resolve();
+  const printed = await ok(shop.cinema("terminate sale --failing", { stdin, isInteractive: true, onError }));
+  assertEquals(printed, "2 changed, 1 unchanged, 0 failed\n");
+  assertMatch(notes, /2 at the step "charge"\n {2}1 at the step "notify"\n/);
+  assertMatch(notes, /1 left alone \(it has changed since the preview\): 2\n.*pause it first/);
+  await fails(shop.cinema("skip sale --step notify --no-result"), /<key> is missing/, 2);
 });
 
 Deno.test("a repair changes nothing if more workflows match than were confirmed", async () => {

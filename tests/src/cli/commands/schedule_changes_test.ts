@@ -53,7 +53,7 @@ Deno.test("a backfill includes its last day and shows its times before it asks, 
   await daily.set({ cron: "0 7 * * *" });
   const backfill = "backfill-schedule blocked daily --since 2026-01-01 --until 2026-01-03";
   const no = { isInteractive: true, stdin: "n\n" };
-  await fails(cinema(backfill, no), /2026-01-03T07:00:00Z\n.*Regular runs are skipped.*backfill all 3\?/s);
+  await fails(cinema(backfill, no), /2026-01-03T07:00:00Z\n.*Regular runs are skipped.*backfill 3 new times\?/s);
   assertEquals((await daily.status())!.running, []);
   assertEquals((await json(cinema(`${backfill} --json`)))[0].keys.length, 3);
   assertMatch(await ok(cinema("schedules")), /WAITING\n.* 2\n/);
@@ -74,9 +74,29 @@ Deno.test("admin alone is enough to backfill and delete a schedule, and does not
   await fails(cinema("schedules"), /data: true or control: true/);
   const backfill = "backfill-schedule report daily --since 2026-01-01 --until 2026-01-03";
   const no = { isInteractive: true, stdin: "n\n" };
-  await fails(cinema(backfill, no), /backfill all 3\?/);
+  await fails(cinema(backfill, no), /backfill 3 new times\?/);
   assertEquals((await json(cinema(`${backfill} --json`)))[0].keys.length, 3);
   await fails(cinema("delete-schedule report daily", no), /drop any runs that wait\?/);
   await ok(cinema("delete-schedule report daily"));
   assertEquals(await daily.status(), undefined);
+});
+
+Deno.test("a backfill reads dates in the schedule's zone unless they have an offset, and counts its new times", async () => {
+  await using shop = await openShop();
+  const [{ cinema }, entities] = [shop, shop.entities as Entities];
+  entities.host(Reports);
+  await entities.schedule(Reports, "evening").set({ cron: "0 18 * * *", timeZone: "America/Los_Angeles" });
+  const backfill = (since: string, until: string) =>
+    `backfill-schedule report evening --since ${since} --until ${until}`;
+  const [{ keys }] = await json(cinema(`${backfill("2026-01-01", "2026-01-02")} --json`));
+  assertEquals(keys, ["evening@2026-01-02T02:00:00.000Z", "evening@2026-01-03T02:00:00.000Z"]);
+  const no = { isInteractive: true, stdin: "n\n" };
+  const overlap = /of which 1 is new:\n {2}2026-01-02T18:00:00-08:00 \(has a run\)\n {2}2026-01-03T18:00:00-08:00\n/;
+  await fails(cinema(backfill("2026-01-02", "2026-01-03"), no), overlap);
+  await Promise.all(keys.map((key: string) => entities.at(Reports, key).result()));
+  await fails(cinema(backfill("2026-01-02", "2026-01-03"), no), overlap);
+  await fails(cinema(backfill("2026-02-01+01:00", "2026-02-01Z"), no), /new:\n {2}2026-01-31T18:00:00-08:00\n[A-Z]/);
+  // The clocks skip 02:30 on this day.
+  const reversed = /from 2026-03-09T00:00:00-07:00 to 2026-03-08T03:00:00-07:00: the range ends before it begins/;
+  await fails(cinema(backfill("2026-03-09", "2026-03-08T02:30")), reversed);
 });

@@ -1,56 +1,12 @@
 // A repair by filter, through a replica that does not run the workflows: what it touches, and what it reports.
 
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { ClusterNode } from "../../../../cluster/mod.ts";
-import { observer } from "../../../../src/observer/mod.ts";
-import { Simulation } from "../../../../src/testing/mod.ts";
-import { ActorSystem, Rejection } from "../../../../mod.ts";
-import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { Rejection } from "../../../../mod.ts";
+import { workflow } from "../../../../src/durable/mod.ts";
 import { ONLY_IF, type WorkflowRef } from "../../../../src/entities/spi.ts";
-import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
-import "../../../support/quiet.ts";
-import { client, TOKEN } from "../client.ts";
+import { service } from "./two_replicas.ts";
 
 const DAY = 86_400_000;
-
-/** Two replicas. Only the worker hosts kinds, and the requests go to the other one. */
-async function service(host: (worker: Entities) => void) {
-  const sim = new Simulation({ seed: 1 });
-  /** `afterList` runs once, between the next list of workflows and the return of its rows. */
-  const hooks: { afterList?: (() => Promise<unknown>) | undefined } = {};
-  const store = interceptedStore(new MemoryStore({ shards: 2 }), {
-    async call(call, method) {
-      const result = await call();
-      const { afterList } = hooks;
-      if (method !== "findRuns" || afterList === undefined) return result;
-      hooks.afterList = undefined;
-      await afterList();
-      return result;
-    },
-  });
-  let seed: ClusterNode | undefined;
-  const start = (id: string) =>
-    sim.start(id, async (process) => {
-      const node = new ClusterNode(id, process.addr, process);
-      seed ??= node;
-      await node.join([seed.addr]);
-      const system = new ActorSystem({ ...process, onUnobservedFailure() {} });
-      const entities = await Entities.open(system, { store: process.reach(store), node });
-      if (id === "worker") host(entities);
-      const page = observer(system, { cluster: node, history: false, admin: true, data: true, token: TOKEN });
-      return { entities, page };
-    });
-  const web = await start("web");
-  const worker = await start("worker");
-  await sim.advance(5_000);
-  const { post, read } = client(web.page, (promise) => sim.run(promise));
-  /** Makes a call, and lets the workflows react to it. */
-  const settle = async (call: Promise<unknown>) => {
-    await sim.run(call);
-    await sim.advance(1_000);
-  };
-  return { sim, hooks, post, read, settle, entities: worker.entities };
-}
 
 const Orders = workflow("order", async (_: void, { receive, sleep, step, tag }) => {
   tag({ stage: "unpaid" });

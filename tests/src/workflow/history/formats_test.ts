@@ -15,6 +15,7 @@ import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
 import { assertForksContinue } from "../fixtures/forks.ts";
 import { assertGroupAdmissionsCount } from "../fixtures/group_admissions.ts";
 import { assertLentJobContinues } from "../fixtures/loan.ts";
+import { assertChangesStay } from "../fixtures/previewed.ts";
 import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
 import { assertQueueOverridesContinue } from "../fixtures/queue_overrides.ts";
 import { assertReceiptsAreRead } from "../fixtures/receipts.ts";
@@ -85,6 +86,12 @@ Deno.test("failed jobs in a stored fixture keep the names of their failed steps"
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertFailedStepsStay(store);
+  }));
+
+Deno.test("a failing order in a stored fixture keeps its steps, and the time of its last change", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertChangesStay(store);
   }));
 
 Deno.test("jobs in a stored fixture that yielded their slot or were interrupted during a shard drain resume", () =>
