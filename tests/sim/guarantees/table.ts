@@ -353,6 +353,10 @@ const WORKFLOWS: Row[] = [
     tests: ["tests/src/durable/repair/repair_test.ts"],
   },
   {
+    says: "A confirmed repair leaves alone",
+    laws: ["repairs: a bulk repair spares what has changed", "repairs: a bulk repair accounts for its preview"],
+  },
+  {
     says: "A repair loses no undo",
     laws: [
       "repairs: money balances",

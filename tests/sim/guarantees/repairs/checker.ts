@@ -11,10 +11,11 @@ import type { History } from "../runner/history.ts";
 import { Replicas, REPLICAS_LAWS, SHUTDOWN_LAWS, type Verdict } from "../world/replicas.ts";
 import type { Run } from "../world/run.ts";
 import { REPLICAS_FAULTS } from "../world/weather.ts";
+import { Incidents } from "./bulk.ts";
 import { CarefulOperator } from "./careful_operator.ts";
 import { Desk } from "./desk.ts";
 import { HastyOperator } from "./hasty_operator.ts";
-import { LAWS } from "./laws.ts";
+import { EXCUSES, LAWS } from "./laws.ts";
 import type { Operator } from "./operator.ts";
 import { draw, isMishap, MISHAPS, type Setup, simplify, type Step, VERBS } from "./plan.ts";
 import { Reporting, Reports } from "./reports.ts";
@@ -23,7 +24,7 @@ import { hostShop, KINDS, Parcels, UNDO_REJECTED } from "./shop.ts";
 export const repairs: Checker<Setup, Step> = {
   name: "repairs",
   laws: { ...REPLICAS_LAWS, ...LAWS },
-  excuses: {},
+  excuses: EXCUSES,
   faults: [...REPLICAS_FAULTS, ...MISHAPS],
   lawsOfFaults: [...SHUTDOWN_LAWS, "a failed repair takes effect at most once"],
   calls: [...VERBS.map((verb) => `WorkflowRef.${verb}`), "Schedule.trigger", "Schedule.backfill"],
@@ -52,6 +53,7 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
   const replicas = new Replicas(plan, history);
   const desk = new Desk(replicas, plan.steps.filter(isMishap));
   const reporting = new Reporting(desk);
+  const incidents = new Incidents(desk);
   const operators = new Map<string, Operator>();
   const working: Promise<void>[] = [];
   for (const step of plan.steps) {
@@ -60,13 +62,15 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
       const operator = new (step.isCareful ? CarefulOperator : HastyOperator)(desk, step);
       operators.set(step.program.order, operator);
       replicas.at(step, () => working.push(operator.work()));
-    } else if ("daysAgo" in step) replicas.at(step, () => working.push(reporting.request(step)));
+    } else if (step.kind === "incident") replicas.at(step, () => working.push(incidents.play(step)));
+    else if ("daysAgo" in step) replicas.at(step, () => working.push(reporting.request(step)));
     else replicas.fleet.at(step.at, () => replicas.fleet.inject(step));
   }
   await replicas.play({
     host(entities, run) {
       hostShop(entities, run, setup, (order) => operators.get(order)!.books);
       reporting.host(entities, run, setup);
+      incidents.host(entities, run);
     },
     isPlanned: ({ error }) => `${error} ${(error as Error).cause}`.includes(UNDO_REJECTED),
     async calmDown(edge) {
@@ -75,7 +79,7 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
       for (const { books } of operators.values()) books.acceptsRefunds = true;
       await windUp(edge, replicas);
     },
-    read: (edge) => read(edge.entities!, [...operators.values()], reporting),
+    read: (edge) => read(edge.entities!, [...operators.values()], reporting, incidents),
   });
 }
 
@@ -103,10 +107,15 @@ async function windUp(edge: Run, replicas: Replicas): Promise<void> {
   }
 }
 
-async function read(entities: Entities, operators: readonly Operator[], reporting: Reporting): Promise<Verdict> {
+async function read(
+  entities: Entities,
+  operators: readonly Operator[],
+  reporting: Reporting,
+  incidents: Incidents,
+): Promise<Verdict> {
   const open = await listOpen(entities);
   const queues = await Promise.all(Object.values(KINDS).map((kind) => entities.queue(kind, PATIENT)));
-  const verdicts = await Promise.all(operators.map((operator) => operator.read()));
+  const verdicts = await Promise.all([...operators.map((operator) => operator.read()), incidents.read(entities)]);
   return (history) => {
     history.cover("a repaired workflow ends", "no slot leaks");
     for (const { key } of open) history.violate("a repaired workflow ends", `${key} has not ended`, key.split("f")[0]!);

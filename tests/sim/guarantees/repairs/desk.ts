@@ -6,12 +6,11 @@
 import { MessageError, Rejection } from "@cinema/cinema";
 import type { Entities } from "@cinema/cinema/durable";
 import type { Batch } from "../../../../src/store/batch.ts";
-import type { History } from "../runner/history.ts";
 import { isFirstStart } from "../world/calm.ts";
 import type { Replicas } from "../world/replicas.ts";
 import type { Run } from "../world/run.ts";
 import { CHAOS_TO_MS } from "../world/weather.ts";
-import type { Law } from "./laws.ts";
+import type { RepairsHistory } from "./laws.ts";
 import { strike } from "./mishaps.ts";
 import type { Mishap } from "./plan.ts";
 
@@ -37,7 +36,7 @@ const AFTERMATH_MS = 25_000;
 
 export class Desk {
   readonly replicas: Replicas;
-  readonly history: History<Law>;
+  readonly history: RepairsHistory;
   readonly #mishaps: readonly Mishap[];
 
   constructor(replicas: Replicas, mishaps: readonly Mishap[]) {
@@ -85,8 +84,9 @@ export class Desk {
     }
     const { error } = end;
     if (error instanceof Rejection) {
-      // In a fault, a fork may not reach a child. It has then done nothing, and may be tried again.
-      return error.message.includes(UNREAD_CHILD) && !this.#isGraceful(sentAt) ? "not-delivered" : "rejected";
+      if (!error.message.includes(UNREAD_CHILD) || this.#isGraceful(sentAt)) return "rejected";
+      history.excuse("a fork cannot read a child");
+      return "not-delivered";
     }
     if (!(error instanceof MessageError) || this.#isGraceful(sentAt)) {
       history.violate("a repair fails only in a fault", `${method} as ${id}: ${error}`, subject);

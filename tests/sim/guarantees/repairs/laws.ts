@@ -1,3 +1,5 @@
+import type { History } from "../runner/history.ts";
+
 /** What the checker of repairs demands. */
 export const LAWS = {
   "an answer is true": "A repair answers what the manual says for the state of the workflow, even if it is resent.",
@@ -10,6 +12,10 @@ export const LAWS = {
   "a cancelled run begins no step":
     "Once cancel() has returned true, no repair or restart lets a step of that run begin.",
   "money balances": "A done run keeps its payments. An undone one refunds them, unless an operator has prevented that.",
+  "a bulk repair spares what has changed":
+    "A confirmed repair touches no workflow that has moved on, or has begun to fail, since its preview.",
+  "a bulk repair accounts for its preview":
+    "Its result adds up to the confirmed count, and without a fault it reaches each workflow that has only failed again.",
   "no slot leaks": "When all workflows have ended, the queues are empty.",
   "a reader ends": "Each reader of output ends with its workflow, or fails because of a deletion or its own shutdown.",
   "a reader stays with its run": "A reader gets the items of the run that it has opened, until it gets a reset.",
@@ -17,4 +23,10 @@ export const LAWS = {
   "a requested run happens once": "Each key from a trigger or a backfill runs once, and no other key does.",
 } as const;
 
+export const EXCUSES = {
+  "a fork cannot read a child": "if it cannot read a child",
+  "a change at the moment of the preview": "at the moment of the preview",
+} as const;
+
 export type Law = keyof typeof LAWS;
+export type RepairsHistory = History<Law, keyof typeof EXCUSES>;

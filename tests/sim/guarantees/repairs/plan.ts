@@ -7,6 +7,7 @@ import type { QueueOptions } from "@cinema/cinema/durable";
 import type { Dice } from "../runner/dice.ts";
 import type { Fault } from "../world/faults.ts";
 import { drawFaults, drawMoment, drawSetup, type Moment, type ReplicasSetup } from "../world/weather.ts";
+import { drawIncident, type Incident } from "./bulk.ts";
 import { hasEnded, type State, UNSTARTED } from "./model.ts";
 import { predict } from "./predictions.ts";
 
@@ -97,12 +98,13 @@ export interface Request extends Moment {
   readonly idempotencyKey: string | null;
 }
 
-export type Step = Fault | Mishap | Order | Request;
+export type Step = Fault | Mishap | Order | Request | Incident;
 
 const ORDERS = 10;
 /** So many orders get a second start while a reader waits for their first output, which random moves seldom do. */
 const SCENES = 1;
 const MOVES = 9;
+const INCIDENTS = 2;
 const KILLS_MAX = 3;
 const QUEUES: readonly Setup["queue"][] = [
   { groupLimit: 1 },
@@ -133,8 +135,10 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
     idempotencyKey: dice.pick(["k", "k", null]),
   }));
   // The laws about readers and about failures are strictest in a history without any fault.
-  if (setup.weather === "calm" && dice.chance(0.5)) return { setup, steps: [...orders, ...requests] };
-  return { setup, steps: [...faults, ...orders, ...requests, ...drawMishaps(dice, setup, orders)] };
+  const isFaultless = setup.weather === "calm" && dice.chance(0.5);
+  const mishaps = drawMishaps(dice, setup, orders);
+  const incidents = dice.times(INCIDENTS, (index) => drawIncident(dice, faults, `i${index}`));
+  return { setup, steps: [...isFaultless ? [] : faults, ...orders, ...requests, ...mishaps, ...incidents] };
 }
 
 /** An order without each of its moves, and without each of its readers. */
