@@ -9783,8 +9783,8 @@ class Refresher {
   #timer;
 
   /**
-   * @param {(isCurrent: () => boolean) => Promise<number | false>} read Never rejects. If it draws, it resolves with the
-   * age that the data had on the server.
+   * @param {(isCurrent: () => boolean) => Promise<number | false>} read Never rejects. If it draws, it resolves
+   * with the age that the data had on the server.
    */
   constructor(read) {
     this.#read = read;

@@ -99,7 +99,9 @@ Deno.test("Another replica pauses a tenant, changes a limit, and backfills in th
   const { worker, read, post } = await service(stack, (worker) => {
     worker.host(Mails, { queue: { group: (tenant) => tenant }, delay: (tenant) => tenant === "later" ? 3_600_000 : 0 });
   });
-  const change = async (fields: object) => assertEquals((await post({ kind: "mail", ...fields })).status, 200);
+  await until(async () => (await read("queues.json")).queues?.length > 0);
+  const change = async (fields: object) =>
+    assertEquals((await post({ kind: "mail", ...fields })).body.error, undefined);
   await change({ action: "pause-queue", group: "acme" });
   await change({ action: "limit-queue", group: "vip", limits: { groupConcurrency: 7 } });
   for (const [key, tenant] of ["acme", "vip", "later"].entries()) await worker.at(Mails, `${key}`).start(tenant);
