@@ -51,6 +51,11 @@ export const BULK_CHECKS: readonly Check[] = [
       await rows.nth(2).scrollIntoViewIfNeeded();
       await checkLooks(page, "distinct_errors_phone");
 
+      await rows.nth(2).getByRole("link", { name: "Only these" }).first().click();
+      await page.getByText("4 matches, newest first").waitFor();
+      await checkLooks(page, "one_error");
+      await page.goBack();
+
       provider.isDown = false;
       const dialog = page.getByRole("dialog");
       await press(rows.nth(2), "Rerun all");
@@ -68,11 +73,6 @@ export const BULK_CHECKS: readonly Check[] = [
       await dialog.getByText("Status now: 3 done.").waitFor();
       assertEquals(provider.sent.sort(), ["34", "35", "36"]);
       await confirm(page, "Close");
-
-      await page.setViewportSize({ width: 1280, height: 800 });
-      await rows.getByRole("link", { name: "Only these" }).first().click();
-      await page.getByText("1 match, newest first").waitFor();
-      await checkLooks(page, "one_error");
     },
   },
   {

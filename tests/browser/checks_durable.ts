@@ -87,7 +87,10 @@ export const DURABLE_CHECKS: readonly Check[] = [
       const rows = page.getByRole("table", { name: "Workflows in progress" }).locator("tbody tr");
       await rows.filter({ hasText: "503" }).waitFor();
       const texts = (await rows.allInnerTexts()).map((text) => text.replaceAll(/\s+/g, " ").replace("/ ", "/").trim());
-      assertEquals(texts[0], "/order/breaks held reserve, 1 done its code has failed: A bug in <b>the code</b>");
+      assertEquals(
+        texts[0],
+        "/order/breaks held at or after reserve, 1 done its code has failed: A bug in <b>the code</b>",
+      );
       assertMatch(
         texts[1]!,
         /^\/order\/fails failing charge, \d+ attempts?, 1 done The card processor answered 503$/,

@@ -33,7 +33,7 @@ export const ON_CALL_CHECKS: readonly Check[] = [
       await first.getByText("996").waitFor();
       assertMatch(await first.innerText(), /^zenith/);
       const text = await page.locator("#view").innerText();
-      assertMatch(text, /Waiting\s+1,069\s+Delayed\s+3.*Concurrency per group\s+2.*Not listed: 6 more groups/s);
+      assertMatch(text, /Waiting\s+1,069\s+Delayed\s+3.*Concurrency per group\s+2.*Not listed: 7 more groups/s);
       await checkLooksOnPhoneToo(page, "flood");
       await page.goto(`${world.url}#/workflows`);
       await page.getByRole("link", { name: /^delayed\s*3$/ }).waitFor();

@@ -167,7 +167,7 @@ export const QUEUE_CHECKS: readonly Check[] = [
       await page.getByRole("dialog").getByText("only from 2024-03-01").waitFor();
       const fields = ["From", "To (the schedule's end if empty)"].map((label) => page.getByLabel(label));
       const offered = await Promise.all(fields.map((field) => field.getAttribute("placeholder")));
-      assertEquals(offered, ["2024-03-01T00:00:00.000Z", "2024-03-03T12:00:00.000Z"]);
+      assertEquals(offered, ["2024-03-01 00:00:00", "2024-03-03 12:00:00"]);
       await checkLooks(page, "backfill");
       await page.getByRole("dialog").getByLabel("From").fill("2024-01-01");
       await press(page.getByRole("dialog"), "Show the times");
