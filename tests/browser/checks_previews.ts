@@ -4,6 +4,7 @@
  */
 
 import { assertEquals, assertMatch } from "@std/assert";
+import { ActorSystem } from "@cinema/cinema";
 import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
 import { until } from "../support/patience.ts";
 import type { Check } from "./check.ts";
@@ -91,6 +92,39 @@ export const PREVIEW_CHECKS: readonly Check[] = [
       await press(page, "Cancel all");
       await press(page.getByRole("dialog"), "Cancel 1 workflow");
       await page.getByText(/2 left alone \(its irreversible step "ship" has begun/).waitFor();
+    },
+  },
+  {
+    name: "previews: after a bad deployment, no skip is offered, no step is blamed, and earlier failures are counted",
+    observer: { token: TOKEN, control: true, data: true },
+    async run(world) {
+      const store = new MemoryStore();
+      const Mails = workflow(
+        "mail",
+        (error: string, { step }) => step("send", () => Promise.reject(new Error(error)), { tries: 1 }),
+      );
+      {
+        await using system = new ActorSystem();
+        await using before = await Entities.open(system, { store });
+        await failOrders(before, ["notify"]);
+        before.host(Mails);
+        for (const [key, error] of [..."aabbccddef"].entries()) await before.at(Mails, `${key}`).start(error);
+        await until(async () => await before.count(Mails, { status: "undone" }) === 10);
+      }
+      await using entities = await Entities.open(world.system, { store });
+      entities.host(Orders, (_, { step }) => step("check", () => {}));
+      entities.host(Mails);
+      const page = await enter(world, "");
+      await page.locator('#jobs td[data-title="Failed"]').getByText("10").waitFor();
+      await page.getByText("order/0 held", { exact: true }).waitFor();
+      await page.getByText("2 × mail with other errors").waitFor();
+      await page.getByRole("link", { name: "Open all failed" }).click();
+      await page.getByText("10 matches, newest first").waitFor();
+      for (const view of ["workflows?kind=order&status=held", "workflow?kind=order&key=0"]) {
+        await enter(world, view);
+        await page.getByRole("button", { name: /^Terminate( all)?$/ }).waitFor();
+        assertEquals(await page.locator("#view button", { hasText: "Skip" }).count(), 0, view);
+      }
     },
   },
   {

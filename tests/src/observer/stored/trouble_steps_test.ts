@@ -1,10 +1,13 @@
 // Troubles are grouped and filtered by step, and their errors are counted without addresses and ids.
 
 import { assertEquals } from "@std/assert";
-import { Rejection } from "../../../../mod.ts";
+import { ActorSystem, Rejection } from "../../../../mod.ts";
 import { withoutIds } from "../../../../src/base/data/error_cause.ts";
-import { workflow } from "../../../../src/durable/mod.ts";
+import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { observer } from "../../../../src/observer/mod.ts";
 import type { TroubleGroup } from "../../../../src/observer/stored/documents.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { client, TOKEN } from "../client.ts";
 import { service } from "./two_replicas.ts";
 
 const DAY = 86_400_000;
@@ -58,6 +61,24 @@ Deno.test("errors that differ in an address are counted together, and long ones 
       count,
     );
   }
+});
+
+Deno.test("troubles.json says how old its failures are while a long search is not repeated", async () => {
+  const Mails = workflow(
+    "mail",
+    (_: void, { step }) => step("send", () => Promise.reject(new Error("503")), { tries: 1 }),
+  );
+  const clock = new ManualClock(Date.now());
+  await using system = new ActorSystem({ clock });
+  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  entities.host(Mails);
+  await Promise.all(Array.from({ length: 500 }, (_, key) => entities.at(Mails, `${key}`).start()));
+  await clock.advance(1_000);
+  using page = observer(system, { clock, token: TOKEN, data: true });
+  const { read } = client(page, (promise) => promise);
+  assertEquals((await read("troubles.json")).failuresAgeMs, 0);
+  await clock.advance(1_500);
+  assertEquals((await read("troubles.json")).failuresAgeMs, 1_500);
 });
 
 Deno.test("withoutIds() masks addresses, ids and times, and keeps what may be a code", () => {
