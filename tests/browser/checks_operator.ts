@@ -102,6 +102,10 @@ export const OPERATOR_CHECKS: readonly Check[] = [
       world.cluster!.cutAfter(0);
       await page.locator("#other-node", { hasText: "node-3 is down. Its actors and metrics are from" }).waitFor();
       await page.locator(".entries tr", { hasText: /printer.*node-3.*lost/ }).waitFor();
+      const nameStyle = await page.locator(".entries tbody th").first().evaluate((cell) =>
+        getComputedStyle(cell).whiteSpace
+      );
+      assertEquals(nameStyle, "normal", "A long name wraps, because a phone would cut its end");
       await world.row("/far").waitFor();
       for (const theme of ["Light", "Dark"]) {
         await page.getByRole("radio", { name: theme }).check();
