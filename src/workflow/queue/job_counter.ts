@@ -6,7 +6,7 @@
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import type { Shard } from "../../durable/shard/shard.ts";
-import { backlogOf, type CensusRequest, type JobCensus } from "../../store/jobs.ts";
+import { type CensusRequest, type JobCensus, jobCountOf } from "../../store/jobs.ts";
 import { takeCensus } from "./census.ts";
 import { CENSUS_REUSE } from "./limits.ts";
 
@@ -69,8 +69,7 @@ export class JobCounter {
       resolve();
     };
     const whole = takeCensus({ store, kind: this.#kind, onPage }, request).then((census): Count => {
-      const { total } = census;
-      const isLarge = backlogOf(total) + total.delayed + total.idle + total.working > CENSUS_REUSE.jobs;
+      const isLarge = jobCountOf(census.total) > CENSUS_REUSE.jobs;
       const dueAt = clock.now() + CENSUS_REUSE.factor * (clock.now() - startedAt);
       this.#latest = isLarge ? { count: { census, at }, dueAt } : undefined;
       return this.#latest?.count ?? { census };

@@ -9,7 +9,7 @@ import {
   ADMITTED_STATES,
   backlogOf,
   type CensusRequest,
-  hasUndelayedJobs,
+  jobCountOf,
   type JobCounts,
   NO_JOBS,
 } from "../../store/jobs.ts";
@@ -55,8 +55,8 @@ export class StatusReader {
     const count = await this.#count({ named: ruled, largest: QUEUE_SHOWN_MAX, oldest }, { group: only, acceptsPart });
     const { groupCount, groups } = count.census;
     const total = only === undefined ? count.census.total : groups.get(only) ?? NO_JOBS;
-    const withJobs = [...groups.keys()].filter((name) => hasUndelayedJobs(groups.get(name)!))
-      .sort((a, b) => backlogOf(groups.get(b)!) - backlogOf(groups.get(a)!) || (a < b ? -1 : 1));
+    const withJobs = [...groups.keys()].filter((name) => jobCountOf(groups.get(name)!) > 0)
+      .sort((a, b) => jobCountOf(groups.get(b)!) - jobCountOf(groups.get(a)!) || (a < b ? -1 : 1));
     const all = [...new Set([...ruled, ...withJobs])];
     const settings = ruleCounts && await askOwnQueue(shard, kind, { type: "readGroups", groups: all });
     const rules = new Map(all.map((name, at) => [name, settings?.[at]?.rule]));
@@ -76,6 +76,7 @@ export class StatusReader {
       limits,
       hosted,
       ruleCounts,
+      countAgeMs: count.at === undefined ? 0 : Math.max(0, Math.floor(shard.now() - count.at)),
       ...overrides && { overrides },
       ...isPaused && { isPaused, ...pausedUntil !== undefined && { pausedUntil } },
       ...shownCounts(capped({ ...total, waiting: total.waiting + (only === undefined ? unmigrated : 0) }), countsWork),

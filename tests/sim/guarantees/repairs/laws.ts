@@ -1,3 +1,5 @@
+import type { History } from "../runner/history.ts";
+
 /** What the checker of repairs demands. */
 export const LAWS = {
   "an answer is true": "A repair answers what the manual says for the state of the workflow, even if it is resent.",
@@ -12,6 +14,10 @@ export const LAWS = {
   "money balances": "A done run keeps its payments. An undone one refunds them, unless an operator has prevented that.",
   "an irreversible payment keeps the earlier ones":
     "No repair, single or in bulk, makes a run refund a payment before an irreversible one that it has attempted.",
+  "a bulk repair spares what has changed":
+    "A confirmed repair touches no workflow that has moved on, or has begun to fail, since its preview.",
+  "a bulk repair accounts for its preview":
+    "Its result adds up to the confirmed count, and without a fault it reaches each workflow that has only failed again.",
   "no slot leaks": "When all workflows have ended, the queues are empty.",
   "a reader ends": "Each reader of output ends with its workflow, or fails because of a deletion or its own shutdown.",
   "a reader stays with its run": "A reader gets the items of the run that it has opened, until it gets a reset.",
@@ -19,4 +25,10 @@ export const LAWS = {
   "a requested run happens once": "Each key from a trigger or a backfill runs once, and no other key does.",
 } as const;
 
+export const EXCUSES = {
+  "a fork cannot read a child": "if it cannot read a child",
+  "a change at the moment of the preview": "at the moment of the preview",
+} as const;
+
 export type Law = keyof typeof LAWS;
+export type RepairsHistory = History<Law, keyof typeof EXCUSES>;

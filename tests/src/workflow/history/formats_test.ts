@@ -17,6 +17,7 @@ import { assertForksContinue } from "../fixtures/forks.ts";
 import { assertCountedRetriesContinue } from "../fixtures/counted_retries.ts";
 import { assertGroupAdmissionsCount } from "../fixtures/group_admissions.ts";
 import { assertLentJobContinues } from "../fixtures/loan.ts";
+import { assertChangesStay } from "../fixtures/previewed.ts";
 import { assertPausedQueueContinues } from "../fixtures/paused_queue.ts";
 import { assertQueueOverridesContinue } from "../fixtures/queue_overrides.ts";
 import { assertReceiptsAreRead } from "../fixtures/receipts.ts";
@@ -93,6 +94,12 @@ Deno.test("orders in a stored fixture keep their irreversible steps, a stop that
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertIrreversibleStepsStay(store);
+  }));
+
+Deno.test("a failing order in a stored fixture keeps its steps, and the time of its last change", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertChangesStay(store);
   }));
 
 Deno.test("jobs in a stored fixture that yielded their slot or were interrupted during a shard drain resume", () =>
