@@ -8,13 +8,12 @@ import type { Clock } from "../../base/clock.ts";
 import { onAbort } from "../../base/waiting/abort_listeners.ts";
 import { ignore } from "../../base/waiting/ignore.ts";
 import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
-import type { RemoteAskOptions } from "../../actor/runtime/sending/ask.ts";
 import { notStoredError } from "../actor/turn/turn_errors.ts";
 import { mailboxClosedError } from "../../keyed/actors/loaded_actors.ts";
 import { needsReceipt, type ReadReceipt, type Receipt } from "../repair/receipts.ts";
 import { isRequestId, REPAIR_ID_PREFIX } from "../../store/receipt_ids.ts";
 import type { LocalShard } from "../../sharding/placement/own_shards.ts";
-import { type Repairs, runNow, undeliveredIfClosed } from "../../sharding/routing/shard_task.ts";
+import { type Repairs, runNow, type RunOptions, undeliveredIfClosed } from "../../sharding/routing/shard_task.ts";
 
 /**
  * How many results of repeated repairs a shard remembers. The first attempt may still arrive on the old connection
@@ -38,7 +37,7 @@ interface RepairAttempt {
 }
 
 /** A request other than a repair. */
-interface OtherRequest extends RemoteAskOptions {
+interface OtherRequest extends Pick<RunOptions, "timeout" | "signal" | "wholeTimeout"> {
   readonly entityId: string;
   readonly messageType: string;
   /**

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Addr, SendOptions, SendResult, TrySendResult } from "../../actor/addr.ts";
+import type { Addr, SendResult, TrySendResult } from "../../actor/addr.ts";
 import { cellOf } from "../../actor/runtime/sending/sending.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import type { EntityHost } from "../actor/entity_host.ts";
@@ -68,7 +68,7 @@ export class DurableActors extends LoadedActors {
    * Counts a remote ask as timed out if it is cancelled shortly before its timeout. The caller's timer can fire before
    * the timer on this node, and the ask then ends here as a cancellation.
    */
-  #watchRemoteAsk(entityId: string, reply: Promise<unknown>, { timeout = Infinity, signal }: SendOptions): void {
+  #watchRemoteAsk(entityId: string, reply: Promise<unknown>, { timeout = Infinity, signal }: EntitySendOptions): void {
     const { clock } = this.#host;
     const nearlyTimedOutAt = clock.now() + OVERLOAD.nearly * timeout;
     reply.catch(() => {

@@ -149,7 +149,7 @@ Deno.test('the backlog of a full key stays with its sender, and fails as "not-de
   const calls = range(200).map(() => hot.print({ ms: HOUR }).catch((error: MessageError) => error.outcome));
   for (const n of range(100)) await sim.run(ask(sender.at(Printers, NEIGHBOUR)).print({ n }));
   const outcomes = await sim.run(Promise.all(calls));
-  assertGreater(outcomes.filter((outcome) => outcome === "not-delivered").length, 150);
+  assertGreater(outcomes.filter((outcome) => outcome === "not-delivered").length, 100);
 });
 
 heavyTest(

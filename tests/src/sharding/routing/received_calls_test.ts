@@ -7,6 +7,7 @@ import { RETAINED_REPLY_LIMITS } from "../../../../src/sharding/limits.ts";
 import type { PeerResponse } from "../../../../src/sharding/protocol/peer_response.ts";
 import type { RunOptions } from "../../../../src/sharding/routing/shard_task.ts";
 import { ReceivedCalls, SENDERS_MAX } from "../../../../src/sharding/routing/received_calls.ts";
+import { onAbort } from "../../../../src/base/waiting/abort_listeners.ts";
 import { ignore } from "../../../../src/base/waiting/ignore.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { test } from "../../../support/pure.ts";
@@ -203,7 +204,7 @@ test("a cancelled call is not handled, whether it is an ask in the mailbox or a 
   }
 });
 
-test("a call that is cancelled before it starts, or while it passes on to the next actor, stays cancelled", () => {
+test("a call that is cancelled before or after it starts stays cancelled", () => {
   const request = { type: "deliver", stream: "till/a", message: { type: "add" } } as const;
   const answer = (signal: AbortSignal): RunOptions => {
     let options: RunOptions;
@@ -216,11 +217,9 @@ test("a call that is cancelled before it starts, or while it passes on to the ne
   };
   assertEquals(answer(AbortSignal.abort()).signal?.aborted, true);
   const stop = new AbortController();
-  const { opened } = answer(stop.signal);
+  const { signal } = answer(stop.signal);
   stop.abort("gone");
-  const reasons: unknown[] = [];
-  opened!({ isDone: false, hasBegun: false, whenHeldOpen: () => {}, cancel: (reason) => reasons.push(reason) });
-  assertEquals(reasons, ["gone"]);
+  assertEquals(signal?.reason, "gone");
 });
 
 /** Returns a function that sends an attempt. Each run replies with its own number. */
@@ -276,17 +275,18 @@ test("a resend fails once its sender is forgotten, but a first attempt is handle
 function attemptsOf(isTell = false) {
   const taken = new ReceivedCalls();
   const runs: { hasBegun: boolean; isCancelled: boolean; holdOpen(): void; end(response: PeerResponse): void }[] = [];
-  const run = ({ opened }: RunOptions) =>
+  const run = ({ opened, signal }: RunOptions) =>
     new Promise<PeerResponse>((end) => {
       const state = { hasBegun: true, isCancelled: false, holdOpen: () => {}, end };
       runs.push(state);
+      onAbort(signal!, () => void (state.isCancelled = true));
       opened!({
         isDone: false,
         get hasBegun() {
           return state.hasBegun;
         },
         whenHeldOpen: (listener) => void (state.holdOpen = listener),
-        cancel: () => void (state.isCancelled = true),
+        cancel: () => {},
       });
     });
   const send = (attempt: number) => {

@@ -1,6 +1,11 @@
-import { assertEquals, assertNotEquals } from "@std/assert";
-import type { LogRecord } from "../../../../../mod.ts";
-import { framesOf, occurrenceOf } from "../../../../../src/actor/runtime/reporting/occurrences.ts";
+import { assertEquals, assertLess, assertNotEquals } from "@std/assert";
+import type { LogRecord, UnobservedFailure } from "../../../../../mod.ts";
+import {
+  framesOf,
+  occurrenceOf,
+  occurrenceOfFailure,
+  Origins,
+} from "../../../../../src/actor/runtime/reporting/occurrences.ts";
 import { test } from "../../../../support/pure.ts";
 
 const FIREFOX = ["parseRow@https://shop.example/main.js:3:9", "async*read@https://shop.example/@fs/rows.js:7:1"];
@@ -80,4 +85,19 @@ test("errors with stacks of Firefox are grouped by where they were thrown, and n
   };
   assertEquals(placeOf("Row 1", FIREFOX), placeOf("Row 2", FIREFOX));
   assertNotEquals(placeOf("Row 1", FIREFOX), placeOf("Row 1", FIREFOX.slice(1)));
+});
+
+test("a storm of one failure has few of its stacks read, and a second origin with its text is still found", () => {
+  const origins = new Origins();
+  let reads = 0;
+  const placeOf = (file: string): string => {
+    const stack = `Error: Down\n    at load (file:///${file}:1:1)`;
+    const error = Object.defineProperty(new Error("Down"), "stack", { get: () => (reads++, stack) });
+    const failure = { addr: { id: "/shop" }, error, isFatal: false } as unknown as UnobservedFailure;
+    return occurrenceOfFailure(failure, {}, origins).place;
+  };
+  const first = new Set(Array.from({ length: 10_000 }, () => placeOf("a.ts")));
+  assertLess(reads, 1_000);
+  const both = new Set(Array.from({ length: 400 }, (_, n) => placeOf(n % 2 === 0 ? "a.ts" : "b.ts")));
+  assertEquals({ first: first.size, both: both.size }, { first: 1, both: 2 });
 });
