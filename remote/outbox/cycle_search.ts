@@ -53,7 +53,7 @@ export interface ProbeLink<M> {
 /** A message that has arrived through a connection. */
 interface ArrivedMessage {
   readonly window: object;
-  readonly envelope: { readonly payload: Uint8Array };
+  readonly size: number;
 }
 
 /** Where a remote message has come from. */
@@ -71,7 +71,7 @@ export class RemoteOrigin<M extends ArrivedMessage = ArrivedMessage> implements 
   }
 
   get weight(): number {
-    return 1 + Math.floor(this.#message.envelope.payload.length / BYTES_PER_TELL);
+    return 1 + Math.floor(this.#message.size / BYTES_PER_TELL);
   }
 
   waits(tell: Waiter): void {

@@ -18,16 +18,25 @@ export class ClientStage {
     const log = (text: string) => void this.log.push(text);
     const effects: ClientEffects<string, string> = {
       wantFlush: () => {},
-      answered: (ask, { fault, payload }) => log(`${ask} = ${fault?.code ?? new TextDecoder().decode(payload)}`),
+      answered: (ask, { fault, text, payload }) =>
+        log(`${ask} = ${fault?.code ?? text ?? new TextDecoder().decode(payload)}`),
       refused: (tell, target, { code }) => log(`${tell} for ${target}: ${code}`),
       fewerOpen: () => {},
       roomFor: (target) => this.onRoom(target),
+      roomForKeys: () => {},
       forgot: (target) => log(`forgot ${target}`),
       room: () => this.onRoom("all"),
       goodbye: () => log("goodbye"),
       stray: ({ correlationId, fault }) => log(`stray ${correlationId}${fault === undefined ? "" : ` ${fault.code}`}`),
     };
-    const all = { windowMessages: 32, windowBytes: 262_144, asksMax: 100, sendBytesMax: 1_000_000, ...options };
+    const all = {
+      frameBytesMax: 16_777_216,
+      windowMessages: 32,
+      windowBytes: 262_144,
+      asksMax: 100,
+      sendBytesMax: 1_000_000,
+      ...options,
+    };
     this.session = isCinemaRs
       ? new CinemaRsClientSession(this.writer, effects, all, "me")
       : new ClientSession(this.writer, effects, all);

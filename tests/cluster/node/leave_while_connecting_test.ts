@@ -21,7 +21,7 @@ async function blockedNode() {
   engineOf(files.node).services.open<FilesMessage>(options);
   const service = engineOf(node).services.open<FilesMessage>(options);
   const fault = sim.blockConnections(["leaver"], ["server"]);
-  assertEquals(service.tryTell("server", PUT, { key: "" }), "sent");
+  assertEquals(service.tryTell("server", PUT), "sent");
   return { sim, seen, node, service, fault };
 }
 

@@ -249,7 +249,7 @@ async function playRooms(keys: number, posts: number, limits: { sendBytesMax?: n
   return heard;
 }
 
-test("cycles among many keys, which share their lanes, make progress", async () => {
+test("cycles among many keys make progress", async () => {
   assertEquals(await playRooms(40, 3_000), 6_000);
 });
 

@@ -8,7 +8,7 @@ import { ConnectionLostError } from "@cinema/cinema/remote";
 import { isFirstStart } from "../world/calm.ts";
 import { AFTERMATH_MS, type Evidence, violate } from "./laws.ts";
 import type { Receipt } from "./ledger.ts";
-import { isByClient, isByKey, keyOf, speedOf } from "./plan.ts";
+import { isByClient, keyOf, speedOf } from "./plan.ts";
 
 /** The results and the reasons of dead letters which say that the handler has never begun. */
 const UNHANDLED = ["not-delivered", "closed", "full", "timeout", "aborted", "refused", "stopped"];
@@ -109,9 +109,7 @@ function judgeDelay(evidence: Evidence, receipt: Receipt): void {
   if (!fleet.troublesIn(sentAt - AFTERMATH_MS, settledAt).every(isFirstStart)) return;
   history.cover("connections hold");
   if (receipt.error instanceof ConnectionLostError) violate(evidence, "connections hold", { receipt, text: "failed" });
-  // Keys share lanes, and pass a slow one only within limits. The plans keep to those limits for the neighbours.
-  const mayShareLane = isByKey(burst.path) && !burst.to.startsWith("neighbour");
-  if (burst.workMs > 0 || draft.end === "late" || mayShareLane) return;
+  if (burst.workMs > 0 || draft.end === "late") return;
   const isLimited = (setup.limits?.maxAsks ?? setup.limits?.receiveBytesMax) !== undefined;
   if (!isLimited) history.cover("a slow actor slows only its senders");
   if (settledAt - sentAt <= 500 + 20 * roundTripMs) return;

@@ -3,7 +3,6 @@
  * @module
  */
 
-import { fnv1a } from "../../../../src/base/data/fnv1a.ts";
 import { type Dice, isDense } from "../runner/dice.ts";
 import { drawFault, type Fault, FAULTS } from "../world/faults.ts";
 import { type FleetSetup, STORE_HOST } from "../world/setup.ts";
@@ -21,9 +20,6 @@ export const PATHS = [
 ] as const;
 
 const WAYS = ["ask", "doSend", "trySend"] as const;
-
-/** The messages by key from one node to another share this many ordered queues. */
-const LANES = 64;
 
 /** A new name is registered just before its burst, for the desk itself or for a pool that contains it. */
 export type Path = typeof PATHS[number] | "new name" | "new pool";
@@ -166,15 +162,13 @@ function drawOverload(dice: Dice): { setup: Setup; steps: Step[] } {
     ...burst,
     drafts: burst.drafts.map((draft) => ({ ...draft, bytes: drawSize(), replyBytes: drawSize() })),
   }));
-  return { setup, steps: [...congestedLane("a"), ...congestedLane("c"), fault, ...bursts] };
+  return { setup, steps: [...congestedKey("a"), ...congestedKey("c"), fault, ...bursts] };
 }
 
-/** A slow desk by key gets more than may be in flight to it, and then quick ones in the same lane are asked. */
-function congestedLane(host: string): Burst[] {
+/** A slow desk by key gets more than may be in flight to it, and then quick ones are asked. */
+function congestedKey(host: string): Burst[] {
   const [tells, ask] = congestion({ at: 2_500, host, to: "b", path: "key" }) as [Burst, Burst];
-  const laneOf = (route: Route) => fnv1a(keyOf(route)) % LANES;
-  const asks = Array.from({ length: 6 * LANES }, (_, index) => ({ ...ask, to: `neighbour${index}` }));
-  return [tells, ...asks.filter((burst) => laneOf(burst) === laneOf(tells))];
+  return [tells, ...Array.from({ length: 6 }, (_, index) => ({ ...ask, to: `neighbour${index}` }))];
 }
 
 function drawEvent(dice: Dice, kind: (Fault | DeskChange)["kind"], at: number, setup: Setup): Fault | DeskChange {

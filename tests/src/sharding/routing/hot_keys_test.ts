@@ -1,9 +1,8 @@
-// Keys that share a lane between two nodes with a key whose mailbox is full.
+// The keys of another node, beside keys whose mailboxes are full.
 
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { ask, type ContextOf, type MessageError, MethodActor, tell } from "@cinema/cinema";
 import { entity } from "@cinema/cinema/durable";
-import { fnv1a } from "../../../../src/base/data/fnv1a.ts";
 import { heavyTest, sampleOf } from "../../../support/long.ts";
 import { outOfOrder } from "../../../support/numbered_messages.ts";
 import { forSeeds } from "../../../support/seeded.ts";
@@ -23,9 +22,7 @@ class Printer extends MethodActor {
 }
 const Printers = entity<Printer>("printer");
 
-/** Keys of one lane. */
-const [HOT, NEIGHBOUR, ...OTHERS] = range(2_000).map(String)
-  .filter((key) => fnv1a(`printer/${key}`) % 64 === 0).slice(0, 12) as [string, string, ...string[]];
+const [HOT, NEIGHBOUR, ...OTHERS] = range(12).map(String) as [string, string, ...string[]];
 
 async function printers(capacity = 4): Promise<SenderAndHost> {
   const nodes = await senderAndHost();
@@ -72,7 +69,7 @@ Deno.test("a single tell that waits for a stuck key does not use up the credit o
   for (const n of range(100)) await sim.run(ask(sender.at(Printers, NEIGHBOUR)).print({ n }, { timeout: 100 }));
 });
 
-Deno.test("a pipeline finishes although its last actor shares a lane with its first, whose mailbox is full", async () => {
+Deno.test("a pipeline finishes although its last actor shares a node with its first, whose mailbox is full", async () => {
   const { sim, sender, host } = await senderAndHost();
   let finished = 0;
   class Stage extends MethodActor {
@@ -95,44 +92,50 @@ Deno.test("a pipeline finishes although its last actor shares a lane with its fi
   await sim.until(() => finished === 100);
 });
 
-for (const end of ["are answered", "time out", "are aborted"] as const) {
-  Deno.test(`a tell waits behind eight open asks that have passed, until those ${end}`, async () => {
-    const { sim, sender } = await withBacklog(HOUR);
-    const controller = new AbortController();
-    const options = { timeout: end === "time out" ? 1_000 : HOUR, signal: controller.signal };
-    const ms = end === "are answered" ? 1_000 : HOUR;
-    const polls = Promise.allSettled(
-      OTHERS.slice(0, 8).map((key) => ask(sender.at(Printers, key)).print({ ms }, options)),
-    );
-    let isSent = false;
-    tell(sender.at(Printers, NEIGHBOUR)).print({}).then(() => isSent = true);
-    await sim.advance(900);
-    assertEquals(isSent, false);
-    if (end === "are aborted") controller.abort();
-    await sim.run(polls);
-    await sim.until(() => isSent, 100);
-  });
-}
-
-Deno.test("a queued ask stays unsent if it times out together with the asks that it waits behind", async () => {
-  const { sim, sender } = await withBacklog(HOUR);
-  const calls = OTHERS.slice(0, 9).map((key) =>
-    ask(sender.at(Printers, key)).print({ ms: HOUR }).catch((error: MessageError) => error.outcome)
-  );
-  assertEquals((await sim.run(Promise.all(calls))).at(-1), "not-delivered");
+Deno.test("idle keys reply at once beside 20 full keys, whose waiting tells exceed maxAsks", async () => {
+  const { sim, sender } = await printers(256);
+  for (const key of range(20)) for (const _ of range(500)) tell(sender.at(Printers, `hot${key}`)).print({ ms: HOUR });
+  await sim.advance(1_000);
+  await sim.run(Promise.all(range(300).map((key) => ask(sender.at(Printers, `${key}`)).print({}, { timeout: 200 }))));
 });
 
-Deno.test("the open asks that have passed a full key total at most 128 KiB", async () => {
+Deno.test("long polls beside a full key delay no tell", async () => {
   const { sim, sender } = await withBacklog(HOUR);
-  const job = { ms: HOUR, text: "x".repeat(50_000) };
-  const calls = OTHERS.slice(0, 3).map((key) =>
-    ask(sender.at(Printers, key)).print(job).catch((error: MessageError) => error.outcome)
+  const polls = Promise.allSettled(OTHERS.map((key) => ask(sender.at(Printers, key)).print({ ms: HOUR })));
+  assertEquals(await sim.run(tell(sender.at(Printers, NEIGHBOUR)).print({}, { timeout: 100 })), "sent");
+  await sim.run(polls);
+});
+
+Deno.test("a large message waits only for the earlier ones to its own key", async () => {
+  const { sim, sender } = await withBacklog(HOUR);
+  const text = "x".repeat(100_000);
+  tell(sender.at(Printers, HOT)).print({ text });
+  for (const message of [{ text }, {}]) {
+    await sim.run(ask(sender.at(Printers, NEIGHBOUR)).print(message, { timeout: 200 }));
+  }
+});
+
+Deno.test("asks that time out at a full key do not make the node refuse asks to other keys", async () => {
+  const { sim, sender } = await printers();
+  const hot = ask(sender.at(Printers, HOT));
+  const calls = Promise.allSettled(
+    range(4_500).map((n) => hot.print({ ms: HOUR }, { timeout: n < 100 ? 500 : 1_000 })),
   );
-  assertEquals(await sim.run(Promise.all(calls)), ["unknown", "unknown", "not-delivered"]);
+  await sim.advance(600);
+  await sim.run(ask(sender.at(Printers, NEIGHBOUR)).print({}, { timeout: 100 }));
+  await sim.run(calls);
+});
+
+Deno.test("a backlog for more keys than a connection takes at once reaches each key in order", async () => {
+  const { sim, sender, host } = await printers();
+  const keys = range(2_200).map((key) => `many${key}`);
+  await sim.run(Promise.all(range(2).flatMap((n) => keys.map((key) => tell(sender.at(Printers, key)).print({ n })))));
+  const printed = await sim.run(Promise.all(keys.map((key) => ask(host.at(Printers, key)).printed())));
+  assertEquals(new Set(printed.map(String)), new Set(["0,1"]));
 });
 
 for (const bytes of [0, 50_000]) {
-  Deno.test(`messages of ${bytes} bytes that pass and get stuck do not block the backlog that they overtook`, async () => {
+  Deno.test(`stuck messages of ${bytes} bytes do not block the backlog of another key`, async () => {
     const { sim, sender, host } = await withBacklog(10, 8);
     for (const n of range(60)) {
       tell(sender.at(Printers, OTHERS[n % 2]!)).print({ ms: HOUR, text: "x".repeat(bytes) });
@@ -149,11 +152,11 @@ Deno.test('the backlog of a full key stays with its sender, and fails as "not-de
   const calls = range(200).map(() => hot.print({ ms: HOUR }).catch((error: MessageError) => error.outcome));
   for (const n of range(100)) await sim.run(ask(sender.at(Printers, NEIGHBOUR)).print({ n }));
   const outcomes = await sim.run(Promise.all(calls));
-  assertGreater(outcomes.filter((outcome) => outcome === "not-delivered").length, 100);
+  assertGreater(outcomes.filter((outcome) => outcome === "not-delivered").length, 150);
 });
 
 heavyTest(
-  "the keys of one lane keep their order while they fill in turn, and connections break",
+  "keys keep their order while they fill in turn, and connections break",
   () =>
     forSeeds(sampleOf(20), async (random) => {
       const { sim, sender, dialled } = await printers();
