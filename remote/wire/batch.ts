@@ -31,8 +31,14 @@ export interface BatchedCall {
   readonly text: string;
   /** Whether the call is answered as soon as a mailbox accepts it. Such calls do not count as open asks. */
   readonly isTell: boolean;
+  /** Whether the sender's window is running out, so that the server must not delay the call's receipt. */
+  readonly wantsReceipt: boolean;
   readonly traceparent: string;
 }
+
+/** The flags of a call. */
+const IS_TELL = 1;
+const WANTS_RECEIPT = 2;
 
 /** The most bytes that an entry takes. A UTF-16 code unit takes up to three, or six if JSON escapes it. */
 export function entryBytesMax(text: string, key = "", traceparent = ""): number {
@@ -59,8 +65,9 @@ export class Batch {
     return bytes <= this.#bytesLeft && this.#length < BATCH_LENGTH_MAX;
   }
 
-  addCall(id: number, deadlineMs: number, { key, text, isTell, traceparent }: BatchedCall): void {
-    this.#fields.push(id, text.length, key, deadlineMs, isTell ? 1 : 0, traceparent);
+  addCall(id: number, deadlineMs: number, { key, text, isTell, wantsReceipt, traceparent }: BatchedCall): void {
+    const flags = (isTell ? IS_TELL : 0) | (wantsReceipt ? WANTS_RECEIPT : 0);
+    this.#fields.push(id, text.length, key, deadlineMs, flags, traceparent);
     this.#add(text, entryBytesMax(text, key, traceparent));
   }
 
@@ -101,7 +108,9 @@ export function decodeBatch({ payload, targetActor, isResponse }: WireEnvelope):
       entry.targetActor = targetActor;
       entry.key = shortText(fields[at++], KEY_BYTES_MAX);
       entry.deadlineMs = wholeNumber(fields[at++], 0);
-      entry.isTell = fields[at++] === 1;
+      const flags = wholeNumber(fields[at++], 0);
+      entry.isTell = (flags & IS_TELL) !== 0;
+      entry.wantsReceipt = (flags & WANTS_RECEIPT) !== 0;
       entry.traceparent = shortText(fields[at++], NAME_BYTES_MAX);
     }
     if (entries.push(entry) > BATCH_LENGTH_MAX) throw invalid(`it has more than ${BATCH_LENGTH_MAX} entries`);

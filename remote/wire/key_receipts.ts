@@ -6,40 +6,26 @@
 import type { WireEnvelope } from "./envelope.ts";
 import type { FrameWriter } from "./frame_writer.ts";
 
-/** A receipt is due after half of a key's first window, so that a key that keeps up need not wait for it. */
-const DUE_SHARE = 0.5;
-
 /** A call by key, as far as its receipt depends on it. */
 export interface ReadCall {
-  readonly envelope: Pick<WireEnvelope, "targetActor" | "key">;
-  /** The size of its text. */
-  readonly size: number;
+  readonly envelope: Pick<WireEnvelope, "targetActor" | "key" | "wantsReceipt">;
   /** A call is `"waiting"` once a receipt has named its key as full. */
   stage: "read" | "waiting" | "accepted";
 }
 
 /** Tells a client which of its calls were read, and which keys are full. It has no state for other keys. */
 export class KeyReceipts {
+  /** Whether the next write must have a receipt. Otherwise it may wait for the delayed grants. */
+  isDue = false;
   readonly #writer: FrameWriter;
-  readonly #firstWindow: { readonly messages: number; readonly bytes: number };
   /** The calls that were read since the last receipt. */
   #unreported: ReadCall[] = [];
   #reported = 0;
-  /** How many of those were accepted, and their size. */
-  #accepted = 0;
-  #acceptedBytes = 0;
   /** How many calls wait for each full key, by service and key. */
   readonly #waitingCounts: Map<string, number> = new Map();
 
-  constructor(writer: FrameWriter, firstWindow: { readonly messages: number; readonly bytes: number }) {
+  constructor(writer: FrameWriter) {
     this.#writer = writer;
-    this.#firstWindow = firstWindow;
-  }
-
-  /** Whether the next write must have a receipt. */
-  get isDue(): boolean {
-    const { messages, bytes } = this.#firstWindow;
-    return this.#accepted >= DUE_SHARE * messages || this.#acceptedBytes >= DUE_SHARE * bytes;
   }
 
   /** Counts a call that was read. Returns whether it is the first since the last receipt. */
@@ -52,8 +38,7 @@ export class KeyReceipts {
     const wasWaiting = call.stage === "waiting";
     call.stage = "accepted";
     if (wasWaiting) return this.#countWaiting(call, -1);
-    this.#accepted++;
-    this.#acceptedBytes += call.size;
+    this.isDue ||= call.envelope.wantsReceipt;
     return this.isDue;
   }
 
@@ -68,8 +53,7 @@ export class KeyReceipts {
     }
     this.#unreported = [];
     this.#reported += calls.length;
-    this.#accepted = 0;
-    this.#acceptedBytes = 0;
+    this.isDue = false;
     this.#writer.append({ control: "read", credit: { accepted: this.#reported, messages: 0, bytes: 0 } });
     return true;
   }

@@ -17,8 +17,11 @@ import { WireError } from "./wire_error.ts";
  */
 const UNREAD_CALLS_MAX = 2_048;
 
-/** The largest window, for a key that keeps up. */
-const KEY_WINDOW_MAX = 1_024;
+/**
+ * The calls to one key that may be unaccepted. If its mailbox is full, they wait at the server, and their outcome is
+ * unknown after a timeout. So a key starts with few, also after it was full, and gains one with each accepted call.
+ */
+const KEY_WINDOW = { min: 16, max: 64 } as const;
 
 /** The sender of the calls to one key. */
 export interface KeySender {
@@ -27,35 +30,33 @@ export interface KeySender {
   readonly key: string | undefined;
 }
 
-/** Limits the calls to one key that are not known to be accepted. The limit doubles with each round trip that uses it. */
+/** Limits the calls to one key that are not known to be accepted. */
 export class KeyWindow extends SendWindow<never> {
   readonly sender: KeySender;
   /** Whether the server has named the key as full. */
   isFull = false;
-  readonly #sizeMin: number;
   readonly #bytesMax: number;
-  #size: number;
-  /** The last call that has used up the window. Each call up to it enlarges the window when it is accepted. */
-  #usedUpAt = 0;
+  #size: number = KEY_WINDOW.min;
   #read = 0;
   #unreadBytes = 0;
 
-  constructor(sender: KeySender, messages: number, bytes: number) {
-    super(sender.name, messages, bytes);
+  constructor(sender: KeySender, bytesMax: number) {
+    super(sender.name, KEY_WINDOW.min, bytesMax);
     this.sender = sender;
-    this.#sizeMin = messages;
-    this.#size = messages;
-    this.#bytesMax = bytes;
+    this.#bytesMax = bytesMax;
   }
 
   override get hasRoom(): boolean {
     return !this.isFull && this.sent - this.accepted < this.#size && this.#unreadBytes < this.#bytesMax;
   }
 
+  get isHalfUsed(): boolean {
+    return 2 * (this.sent - this.accepted) >= this.#size || 2 * this.#unreadBytes >= this.#bytesMax;
+  }
+
   override spend(bytes: number): void {
     super.spend(bytes);
     this.#unreadBytes += bytes;
-    if (this.sent - this.accepted >= this.#size) this.#usedUpAt = this.sent;
   }
 
   /** Notes that the server has read the oldest unread call. */
@@ -64,14 +65,13 @@ export class KeyWindow extends SendWindow<never> {
     this.#unreadBytes -= bytes;
     if (this.isFull) return;
     this.acceptUpTo(this.#read);
-    if (this.#read <= this.#usedUpAt && this.#size < KEY_WINDOW_MAX) this.#size++;
+    if (this.#size < KEY_WINDOW.max) this.#size++;
   }
 
-  /** Notes that no call of the key waits for its mailbox any more. The window starts small again. */
+  /** Notes that no call of the key waits for its mailbox any more. */
   reopen(): void {
     this.isFull = false;
-    this.#size = this.#sizeMin;
-    this.#usedUpAt = 0;
+    this.#size = KEY_WINDOW.min;
     this.acceptUpTo(this.#read);
   }
 }
@@ -89,10 +89,14 @@ export class KeyWindows {
     return this.#unread.length < UNREAD_CALLS_MAX;
   }
 
-  /** Counts a call. Check `hasRoom` first, here and in the window. */
-  spend(window: KeyWindow, bytes: number): void {
+  /**
+   * Counts a call. Check `hasRoom` first, here and in the window. Returns whether the call needs a prompt receipt,
+   * because half of either limit is used.
+   */
+  spend(window: KeyWindow, bytes: number): boolean {
     window.spend(bytes);
     this.#unread.push({ window, bytes });
+    return window.isHalfUsed || 2 * this.#unread.length >= UNREAD_CALLS_MAX;
   }
 
   /**

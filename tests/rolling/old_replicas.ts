@@ -1,12 +1,12 @@
 /**
- * Real replicas and `Caller`s of the latest release share a store with this checkout, and those of an earlier format
- * never do. The workflows of both continue. It is a part of `deno task test:slow rolling`, and runs itself in the
+ * Real replicas of the latest release and of this checkout replace each other, and refuse each other's calls while both
+ * run. Those of an earlier format never share a store with this checkout. The workflows of both continue. It is a part of `deno task test:slow rolling`, and runs itself in the
  * released commits.
  *
  * @module
  */
 
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import { ActorSystem, setLogger } from "@cinema/cinema";
 import { Caller, Entities, PostgresStore, StoreError } from "@cinema/cinema/durable";
@@ -83,7 +83,7 @@ function assertRefused(what: string, line: string): void {
   console.log(`ok: ${what}: ${line}`);
 }
 
-/** A deployment and its rollback. Each replica finishes workflows that the other has started, on both their shards. */
+/** A deployment and its rollback. Each replica finishes the workflows that the other has started. */
 async function checkSharedStore(cwd: string): Promise<void> {
   await using server = await PostgresServer.start();
   await using stack = new AsyncDisposableStack();
@@ -101,16 +101,18 @@ async function checkSharedStore(cwd: string): Promise<void> {
   await askAll(caller, "start", batch(200));
 
   const current = stack.use(await openHost(server.url));
-  for (const key of [...batch(300), ...batch(400)]) await current.at(Orders, key).start(Number(key));
-  for (const key of batch(0)) await assertContinues(current, key);
-  await askAll(old, "post", batch(300));
+  const results = await Promise.allSettled(batch(0).map((key) => current.at(Orders, key).status()));
+  const errors = results.flatMap((result) => result.status === "rejected" ? [result.reason] : []);
   assertEquals(current.node!.members.length, 2);
+  assertGreater(errors.length, 0);
+  for (const error of errors) assertMatch(`${error} (${error.cause})`, /runs an older release/);
   assertEquals(await old.ask("close"), "ok");
-  for (const key of [...batch(100), ...batch(200)]) await assertContinues(current, key);
+  for (const key of batch(400)) await current.at(Orders, key).start(Number(key));
+  for (const key of [...batch(0), ...batch(100), ...batch(200)]) await assertContinues(current, key);
   await askAll(caller, "result", batch(200));
 
-  const rollback = await start("replica");
   await current.close();
+  const rollback = await start("replica");
   await askAll(rollback, "post", batch(400));
   console.log(`ok: replicas of ${LATEST_RELEASE} and of today replace each other`);
 }

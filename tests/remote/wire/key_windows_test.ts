@@ -116,25 +116,15 @@ test("a receipt for calls that were not sent is refused", () => {
   assertThrows(() => new ClientStage().receive({ control: "read", credit }), WireError);
 });
 
-test("the window of a key that keeps up doubles with each round trip, up to 1,024", () => {
+test("the window of a key that keeps up doubles with each round trip, up to 64", () => {
   const link = new Connection();
-  const sizes = Array.from({ length: 7 }, () => {
+  const sizes = Array.from({ length: 4 }, () => {
     const sent = link.call("a", Infinity);
     link.accept(link.read());
     link.report();
     return sent;
   });
-  assertEquals(sizes, [32, 64, 128, 256, 512, 1_024, 1_024]);
-});
-
-test("the window of a key does not grow while it is not used up", () => {
-  const link = new Connection();
-  for (let round = 0; round < 10; round++) {
-    link.call("a", 20);
-    link.accept(link.read());
-    link.report();
-  }
-  assertEquals(link.call("a", Infinity), 32);
+  assertEquals(sizes, [16, 32, 64, 64]);
 });
 
 test("a key has at most 256 KiB unread, and one more call", () => {
@@ -155,13 +145,13 @@ test("a full key gets nothing until its last waiting call is accepted, and then 
   assertEquals(whileFull, { full: 0, other: 1 });
   link.accept(waiting.slice(2));
   link.report();
-  assertEquals(link.call("a", Infinity), 32);
+  assertEquals(link.call("a", Infinity), 16);
 });
 
 test("at most 2,048 calls of a connection are unread, and those to full keys do not count", () => {
   const link = new Connection();
   const sendTo = (prefix: string) =>
-    Array.from({ length: 100 }, (_, n) => link.call(`${prefix}${n}`, 32)).reduce((sum, sent) => sum + sent);
+    Array.from({ length: 200 }, (_, n) => link.call(`${prefix}${n}`, 16)).reduce((sum, sent) => sum + sent);
   assertEquals(sendTo("a"), 2_048);
   link.read();
   link.report();
@@ -174,20 +164,21 @@ test("tells by key take none of the asks of a connection, on either side", () =>
   assertEquals({ ...sent, delivered: link.read().length }, { tells: 10, asks: 2, delivered: 12 });
 });
 
-test("a receipt leaves with the next write once 16 calls or 128 KiB are accepted", () => {
-  const writesReceipt = (count: number, text: string): boolean => {
+test("a receipt leaves with the next write only once half of a window is used", () => {
+  const writesReceipt = (keys: number, callsEach: number, text = ""): boolean => {
     const link = new Connection();
-    link.call("a", count, { text });
+    for (let key = 0; key < keys; key++) link.call(`${key}`, callsEach, { text });
     link.accept(link.read());
     link.server.session.fill();
     return link.server.flush().length > 0;
   };
   const seen = {
-    few: writesReceipt(15, ""),
-    many: writesReceipt(16, ""),
-    large: writesReceipt(1, "x".repeat(140_000)),
+    few: writesReceipt(100, 7),
+    oneKey: writesReceipt(1, 8),
+    manyKeys: writesReceipt(1_024, 1),
+    large: writesReceipt(1, 1, "x".repeat(140_000)),
   };
-  assertEquals(seen, { few: false, many: true, large: true });
+  assertEquals(seen, { few: false, oneKey: true, manyKeys: true, large: true });
 });
 
 test("in random traffic, no call counts as accepted before it is, and each key opens again", () => {

@@ -92,9 +92,9 @@ Deno.test("a pipeline finishes although its last actor shares a node with its fi
   await sim.until(() => finished === 100);
 });
 
-Deno.test("idle keys reply at once beside 20 full keys, whose waiting tells exceed maxAsks", async () => {
-  const { sim, sender } = await printers(256);
-  for (const key of range(20)) for (const _ of range(500)) tell(sender.at(Printers, `hot${key}`)).print({ ms: HOUR });
+heavyTest("idle keys reply at once beside 300 full keys, whose waiting tells exceed maxAsks", async () => {
+  const { sim, sender } = await printers();
+  for (const key of range(300)) for (const _ of range(25)) tell(sender.at(Printers, `hot${key}`)).print({ ms: HOUR });
   await sim.advance(1_000);
   await sim.run(Promise.all(range(300).map((key) => ask(sender.at(Printers, `${key}`)).print({}, { timeout: 200 }))));
 });
@@ -126,7 +126,7 @@ Deno.test("asks that time out at a full key do not make the node refuse asks to 
   await sim.run(calls);
 });
 
-Deno.test("a backlog for more keys than a connection takes at once reaches each key in order", async () => {
+heavyTest("a backlog for more keys than a connection takes at once reaches each key in order", async () => {
   const { sim, sender, host } = await printers();
   const keys = range(2_200).map((key) => `many${key}`);
   await sim.run(Promise.all(range(2).flatMap((n) => keys.map((key) => tell(sender.at(Printers, key)).print({ n })))));
