@@ -175,6 +175,11 @@ export const BENCHMARKS: Choices = {
     description: "The same workloads on Cinema and on other libraries from npm, as one table, in two minutes",
     commands: ["run --quiet --allow-run bench/peers/main.ts"],
   },
+  "moleculer": {
+    description:
+      "Calls between two processes on Node.js, to a named actor and by key, beside Moleculer, in three minutes",
+    commands: ["run --quiet --allow-all bench/moleculer/main.ts"],
+  },
   "durable-peers": {
     description:
       "Durable actors and workflows beside plain SQL, workerd, Restate, Temporal, DBOS and job queues, in ten minutes; parts and systems can be named",
