@@ -13,6 +13,13 @@ export interface ReadCall {
   stage: "read" | "waiting" | "accepted";
 }
 
+/** A key whose calls wait for its mailbox. */
+interface FullKey {
+  readonly targetActor: string;
+  readonly key: string;
+  waiting: number;
+}
+
 /** Tells a client which of its calls were read, and which keys are full. It has no state for other keys. */
 export class KeyReceipts {
   /** Whether the next write must have a receipt. Otherwise it may wait for the delayed grants. */
@@ -21,8 +28,10 @@ export class KeyReceipts {
   /** The calls that were read since the last receipt. */
   #unreported: ReadCall[] = [];
   #reported = 0;
-  /** How many calls wait for each full key, by service and key. */
-  readonly #waitingCounts: Map<string, number> = new Map();
+  /** By service and key. */
+  readonly #fullKeys: Map<string, FullKey> = new Map();
+  /** The keys whose counts have changed since the last receipt. */
+  readonly #changed: Set<FullKey> = new Set();
 
   constructor(writer: FrameWriter) {
     this.#writer = writer;
@@ -33,40 +42,39 @@ export class KeyReceipts {
     return this.#unreported.push(call) === 1;
   }
 
-  /** Counts a call that its mailbox has accepted, or that has failed. Returns whether there is something to write. */
-  accept(call: ReadCall): boolean {
-    const wasWaiting = call.stage === "waiting";
+  /** Counts a call that its mailbox has accepted, or that has failed. */
+  accept(call: ReadCall): void {
+    if (call.stage === "waiting") this.#countWaiting(call, -1);
+    this.isDue ||= call.stage === "waiting" || call.envelope.wantsReceipt;
     call.stage = "accepted";
-    if (wasWaiting) return this.#countWaiting(call, -1);
-    this.isDue ||= call.envelope.wantsReceipt;
-    return this.isDue;
   }
 
-  /** Names the keys that have become full, and then reports all calls as read. Returns whether there were any. */
+  /** Reports the changes of full keys, and then all calls as read. Returns whether there was anything to report. */
   write(): boolean {
     const calls = this.#unreported;
-    if (calls.length === 0) return false;
+    this.isDue = false;
+    if (calls.length === 0 && this.#changed.size === 0) return false;
     for (const call of calls) {
       if (call.stage === "accepted") continue;
       call.stage = "waiting";
       this.#countWaiting(call, 1);
     }
+    for (const { targetActor, key, waiting } of this.#changed) {
+      this.#writer.append({ control: "full", targetActor, key, credit: { accepted: 0, messages: waiting, bytes: 0 } });
+      if (waiting === 0) this.#fullKeys.delete(`${targetActor} ${key}`);
+    }
+    this.#changed.clear();
     this.#unreported = [];
     this.#reported += calls.length;
-    this.isDue = false;
     this.#writer.append({ control: "read", credit: { accepted: this.#reported, messages: 0, bytes: 0 } });
     return true;
   }
 
-  /** Tells the client if this change makes the key full, or gives it room. Returns whether it does. */
-  #countWaiting({ envelope: { targetActor, key } }: ReadCall, change: 1 | -1): boolean {
+  #countWaiting({ envelope: { targetActor, key } }: ReadCall, change: 1 | -1): void {
     const name = `${targetActor} ${key}`;
-    const before = this.#waitingCounts.get(name) ?? 0;
-    const after = before + change;
-    if (after === 0) this.#waitingCounts.delete(name);
-    else this.#waitingCounts.set(name, after);
-    if (before > 0 && after > 0) return false;
-    this.#writer.append({ control: after > 0 ? "full" : "room", targetActor, key });
-    return true;
+    const full = this.#fullKeys.get(name) ?? { targetActor, key, waiting: 0 };
+    full.waiting += change;
+    this.#fullKeys.set(name, full);
+    this.#changed.add(full);
   }
 }

@@ -1,13 +1,12 @@
 /**
  * The client's side of flow control for calls by key. `key_receipts.ts` has the server's side.
  *
- * The server reports how many calls of the connection it has read, and names each key whose calls wait for their
- * mailbox. So a call that was read is accepted, unless its key is _full_. A full key gets no further calls until the
- * server says that it has room, and other keys are not affected.
+ * The server reports how many calls of the connection it has read, and names each _full_ key, with the number of its
+ * calls that wait for the mailbox. All other calls that it has read are accepted. A call holds a place in the window of
+ * its own key until then, so a full key delays no other.
  * @module
  */
 
-import type { WireEnvelope } from "./envelope.ts";
 import { SendWindow } from "./send_window.ts";
 import { WireError } from "./wire_error.ts";
 
@@ -20,8 +19,12 @@ const UNREAD_CALLS_MAX = 2_048;
 /**
  * The calls to one key that may be unaccepted. If its mailbox is full, they wait at the server, and their outcome is
  * unknown after a timeout. So a key starts with few, also after it was full, and gains one with each accepted call.
+ * It starts with fewer while many calls are unaccepted, or many full keys would use up the connection's asks.
  */
-const KEY_WINDOW = { min: 16, max: 64 } as const;
+const KEY_WINDOW = { first: 32, firstIfCrowded: 4, max: 64 } as const;
+
+/** The unaccepted calls of all keys from which a connection is crowded. */
+const CROWDED_CALLS = 1_024;
 
 /** The sender of the calls to one key. */
 export interface KeySender {
@@ -33,60 +36,77 @@ export interface KeySender {
 /** Limits the calls to one key that are not known to be accepted. */
 export class KeyWindow extends SendWindow<never> {
   readonly sender: KeySender;
-  /** Whether the server has named the key as full. */
-  isFull = false;
+  readonly #all: KeyWindows;
   readonly #bytesMax: number;
-  #size: number = KEY_WINDOW.min;
+  /** The calls that were accepted since the key was last full. */
+  #gained = 0;
   #read = 0;
-  #unreadBytes = 0;
+  /** The sizes of the unaccepted calls, oldest first, and their sum. */
+  readonly #sizes: number[] = [];
+  #bytes = 0;
 
-  constructor(sender: KeySender, bytesMax: number) {
-    super(sender.name, KEY_WINDOW.min, bytesMax);
+  constructor(sender: KeySender, all: KeyWindows, bytesMax: number) {
+    super(sender.name, KEY_WINDOW.first, bytesMax);
     this.sender = sender;
+    this.#all = all;
     this.#bytesMax = bytesMax;
   }
 
   override get hasRoom(): boolean {
-    return !this.isFull && this.sent - this.accepted < this.#size && this.#unreadBytes < this.#bytesMax;
+    return this.#sizes.length < this.#size && this.#bytes < this.#bytesMax;
   }
 
   get isHalfUsed(): boolean {
-    return 2 * (this.sent - this.accepted) >= this.#size || 2 * this.#unreadBytes >= this.#bytesMax;
+    return 2 * this.#sizes.length >= this.#size || 2 * this.#bytes >= this.#bytesMax;
   }
 
   override spend(bytes: number): void {
     super.spend(bytes);
-    this.#unreadBytes += bytes;
+    this.#sizes.push(bytes);
+    this.#bytes += bytes;
   }
 
-  /** Notes that the server has read the oldest unread call. */
-  read(bytes: number): void {
-    this.#read++;
-    this.#unreadBytes -= bytes;
-    if (this.isFull) return;
-    this.acceptUpTo(this.#read);
-    if (this.#size < KEY_WINDOW.max) this.#size++;
+  /** Notes that the server has read `count` more calls, and that `waiting` of all that it has read still wait. */
+  update(count: number, waiting: number): void {
+    this.#read += count;
+    while (this.accepted < this.#read - waiting) {
+      this.acceptUpTo(this.accepted + 1);
+      this.#bytes -= this.#sizes.shift()!;
+      this.#gained++;
+    }
+    if (waiting > 0) this.#gained = 0;
   }
 
-  /** Notes that no call of the key waits for its mailbox any more. */
-  reopen(): void {
-    this.isFull = false;
-    this.#size = KEY_WINDOW.min;
-    this.acceptUpTo(this.#read);
+  get #size(): number {
+    const { first, firstIfCrowded, max } = KEY_WINDOW;
+    return Math.min((this.#all.isCrowded ? firstIfCrowded : first) + this.#gained, max);
   }
+}
+
+/** A key whose calls wait for its mailbox. */
+interface FullKey {
+  waiting: number;
+  /** Set once a receipt has covered one of the key's calls. */
+  window: KeyWindow | undefined;
 }
 
 /** Applies the server's receipts to the key windows of one connection. */
 export class KeyWindows {
-  /** The calls that the server has not reported as read, oldest first. */
-  readonly #unread: { readonly window: KeyWindow; readonly bytes: number }[] = [];
-  /** The full keys, by service and key. A key has its window here once a receipt has covered one of its calls. */
-  readonly #full: Map<string, KeyWindow | undefined> = new Map();
+  /** The window of each call that the server has not reported as read, oldest first. */
+  readonly #unread: KeyWindow[] = [];
+  /** By service and key. */
+  readonly #fullKeys: Map<string, FullKey> = new Map();
   #read = 0;
+  /** The calls that wait for all full keys together. */
+  #waiting = 0;
 
   /** Whether the connection takes a further call. */
   get hasRoom(): boolean {
     return this.#unread.length < UNREAD_CALLS_MAX;
+  }
+
+  get isCrowded(): boolean {
+    return this.#unread.length + this.#waiting >= CROWDED_CALLS;
   }
 
   /**
@@ -95,47 +115,39 @@ export class KeyWindows {
    */
   spend(window: KeyWindow, bytes: number): boolean {
     window.spend(bytes);
-    this.#unread.push({ window, bytes });
+    this.#unread.push(window);
     return window.isHalfUsed || 2 * this.#unread.length >= UNREAD_CALLS_MAX;
   }
 
-  /**
-   * Handles a frame with the control `full`, `room` or `read`. Returns the senders whose windows it has opened.
-   *
-   * @throws {WireError} When the frame is about calls that were not sent.
-   */
-  receive({ control, targetActor, key, credit }: WireEnvelope): KeySender[] {
-    if (control === "read") return this.#readUpTo(credit?.accepted ?? 0);
-    const name = `${targetActor} ${key}`;
-    const window = this.#full.get(name);
-    if (control === "full") {
-      this.#full.set(name, window);
-      return [];
-    }
-    this.#full.delete(name);
-    window?.reopen();
-    return window === undefined ? [] : [window.sender];
+  /** Notes how many calls wait for a key. Returns the sender whose window that may have opened. */
+  setWaiting(service: string, key: string, waiting: number): KeySender[] {
+    const name = `${service} ${key}`;
+    const full = this.#fullKeys.get(name) ?? { waiting: 0, window: undefined };
+    this.#waiting += waiting - full.waiting;
+    full.waiting = waiting;
+    if (waiting === 0) this.#fullKeys.delete(name);
+    else this.#fullKeys.set(name, full);
+    full.window?.update(0, waiting);
+    return full.window === undefined ? [] : [full.window.sender];
   }
 
-  #readUpTo(read: number): KeySender[] {
+  /**
+   * Notes how many calls the server has read in all. Returns the senders whose windows that may have opened.
+   *
+   * @throws {WireError} When that many were not sent.
+   */
+  setRead(read: number): KeySender[] {
     if (read < this.#read || read > this.#read + this.#unread.length) {
       throw new WireError("malformed", `Invalid receipt: it covers ${read} calls, but the last covered ${this.#read}`);
     }
-    const opened: KeySender[] = [];
-    for (const { window, bytes } of this.#unread.splice(0, read - this.#read)) {
-      if (this.#full.size > 0 && !window.isFull) this.#closeIfFull(window);
-      const hadRoom = window.hasRoom;
-      window.read(bytes);
-      if (!hadRoom && window.hasRoom) opened.push(window.sender);
-    }
+    const windows = this.#unread.splice(0, read - this.#read);
     this.#read = read;
-    return opened;
-  }
-
-  #closeIfFull(window: KeyWindow): void {
-    const name = `${window.sender.name} ${window.sender.key}`;
-    if (!this.#full.has(name)) return;
-    this.#full.set(name, window);
-    window.isFull = true;
+    for (const window of windows) {
+      const { name, key } = window.sender;
+      const full = this.#fullKeys.size === 0 ? undefined : this.#fullKeys.get(`${name} ${key}`);
+      if (full !== undefined) full.window = window;
+      window.update(1, full?.waiting ?? 0);
+    }
+    return windows.map(({ sender }) => sender);
   }
 }

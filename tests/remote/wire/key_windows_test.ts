@@ -116,7 +116,7 @@ test("a receipt for calls that were not sent is refused", () => {
   assertThrows(() => new ClientStage().receive({ control: "read", credit }), WireError);
 });
 
-test("the window of a key that keeps up doubles with each round trip, up to 64", () => {
+test("the window of a key that keeps up grows to 64", () => {
   const link = new Connection();
   const sizes = Array.from({ length: 4 }, () => {
     const sent = link.call("a", Infinity);
@@ -124,34 +124,54 @@ test("the window of a key that keeps up doubles with each round trip, up to 64",
     link.report();
     return sent;
   });
-  assertEquals(sizes, [16, 32, 64, 64]);
+  assertEquals(sizes, [32, 64, 64, 64]);
 });
 
-test("a key has at most 256 KiB unread, and one more call", () => {
+test("a key has at most 256 KiB unaccepted, and one more call", () => {
   assertEquals(new Connection().call("a", Infinity, { text: "x".repeat(100_000) }), 3);
 });
 
-test("a full key gets nothing until its last waiting call is accepted, and then starts with a small window", () => {
+test("a full key gets one call for each that is accepted, and at most 32 wait", () => {
+  const link = new Connection();
+  link.call("a", Infinity);
+  const waiting = link.read();
+  link.report();
+  assertEquals({ full: link.call("a", 1), other: link.call("b", 1) }, { full: 0, other: 1 });
+  link.accept(waiting.slice(0, 2));
+  link.server.session.fill();
+  link.client.receive(...link.server.flush());
+  assertEquals(link.call("a", Infinity), 2);
+});
+
+test("a key that was quick gets a small window again once it is full", () => {
   const link = new Connection();
   link.call("a", Infinity);
   link.accept(link.read());
   link.report();
   link.call("a", 3);
-  const waiting = link.read();
+  link.read();
   link.report();
-  link.accept(waiting.slice(0, 2));
+  assertEquals(link.call("a", Infinity), 29);
+});
+
+test("beside many waiting calls, a new key starts with a window of 4, which grows", () => {
+  const link = new Connection();
+  for (let key = 0; key < 32; key++) link.call(`${key}`, Infinity);
+  link.read();
   link.report();
-  const whileFull = { full: link.call("a", 1), other: link.call("b", 1) };
-  assertEquals(whileFull, { full: 0, other: 1 });
-  link.accept(waiting.slice(2));
-  link.report();
-  assertEquals(link.call("a", Infinity), 16);
+  const sizes = Array.from({ length: 3 }, () => {
+    const sent = link.call("new", Infinity);
+    link.accept(link.read());
+    link.report();
+    return sent;
+  });
+  assertEquals(sizes, [4, 8, 16]);
 });
 
 test("at most 2,048 calls of a connection are unread, and those to full keys do not count", () => {
   const link = new Connection();
   const sendTo = (prefix: string) =>
-    Array.from({ length: 200 }, (_, n) => link.call(`${prefix}${n}`, 16)).reduce((sum, sent) => sum + sent);
+    Array.from({ length: 3_000 }, (_, n) => link.call(`${prefix}${n}`, 1)).reduce((sum, sent) => sum + sent);
   assertEquals(sendTo("a"), 2_048);
   link.read();
   link.report();
@@ -173,8 +193,8 @@ test("a receipt leaves with the next write only once half of a window is used", 
     return link.server.flush().length > 0;
   };
   const seen = {
-    few: writesReceipt(100, 7),
-    oneKey: writesReceipt(1, 8),
+    few: writesReceipt(10, 15),
+    oneKey: writesReceipt(1, 16),
     manyKeys: writesReceipt(1_024, 1),
     large: writesReceipt(1, 1, "x".repeat(140_000)),
   };

@@ -92,6 +92,14 @@ Deno.test("a pipeline finishes although its last actor shares a node with its fi
   await sim.until(() => finished === 100);
 });
 
+Deno.test("a key with a small mailbox never runs out of work while its backlog crosses a slow link", async () => {
+  const { sim, sender } = await printers(1);
+  sim.setDelay([40, 40]);
+  const startedAt = sim.now;
+  await sim.run(Promise.all(range(300).map(() => tell(sender.at(Printers, HOT)).print({ ms: 5 }))));
+  assertLess(sim.now - startedAt, 300 * 5 + 200);
+});
+
 heavyTest("idle keys reply at once beside 300 full keys, whose waiting tells exceed maxAsks", async () => {
   const { sim, sender } = await printers();
   for (const key of range(300)) for (const _ of range(25)) tell(sender.at(Printers, `hot${key}`)).print({ ms: HOUR });
