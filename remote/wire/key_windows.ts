@@ -53,11 +53,11 @@ export class KeyWindow extends SendWindow<never> {
   }
 
   override get hasRoom(): boolean {
-    return this.#sizes.length < this.#size && this.#bytes < this.#bytesMax;
+    return this.sent - this.accepted < this.#size && this.#bytes < this.#bytesMax;
   }
 
   get isHalfUsed(): boolean {
-    return 2 * this.#sizes.length >= this.#size || 2 * this.#bytes >= this.#bytesMax;
+    return 2 * (this.sent - this.accepted) >= this.#size || 2 * this.#bytes >= this.#bytesMax;
   }
 
   override spend(bytes: number): void {
