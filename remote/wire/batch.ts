@@ -45,6 +45,11 @@ export function entryBytesMax(text: string, key = "", traceparent = ""): number 
   return ENTRY_OVERHEAD + 3 * text.length + 6 * key.length + traceparent.length;
 }
 
+/** What a call counts towards the limits of bytes on both sides, until its mailbox accepts it. */
+export function weightOfCall(textLength: number, key: string): number {
+  return ENTRY_OVERHEAD + textLength + key.length;
+}
+
 /** A batch that is being collected. */
 export class Batch {
   /** The service that gets the calls. It is empty in a batch of replies. */

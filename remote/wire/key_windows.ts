@@ -26,6 +26,12 @@ const KEY_WINDOW = { first: 32, firstIfCrowded: 4, max: 64 } as const;
 /** The unaccepted calls of all keys from which a connection is crowded. */
 const CROWDED_CALLS = 1_024;
 
+/**
+ * The bytes that the unaccepted calls of all keys share: half of what a server holds by default before it stops reading
+ * the connection. Each key's limit shrinks with the free part, until the key may have only one call unaccepted.
+ */
+const SHARED_BYTES = 2_097_152;
+
 /** The sender of the calls to one key. */
 export interface KeySender {
   /** The name of the service. */
@@ -53,17 +59,17 @@ export class KeyWindow extends SendWindow<never> {
   }
 
   override get hasRoom(): boolean {
-    return this.sent - this.accepted < this.#size && this.#bytes < this.#bytesMax;
+    return this.sent - this.accepted < this.#size && this.#bytes < this.#bytesAllowed;
   }
 
   get isHalfUsed(): boolean {
-    return 2 * (this.sent - this.accepted) >= this.#size || 2 * this.#bytes >= this.#bytesMax;
+    return 2 * (this.sent - this.accepted) >= this.#size || 2 * this.#bytes >= this.#bytesAllowed;
   }
 
   override spend(bytes: number): void {
     super.spend(bytes);
     this.#sizes.push(bytes);
-    this.#bytes += bytes;
+    this.#addBytes(bytes);
   }
 
   /** Notes that the server has read `count` more calls, and that `waiting` of all that it has read still wait. */
@@ -71,10 +77,19 @@ export class KeyWindow extends SendWindow<never> {
     this.#read += count;
     while (this.accepted < this.#read - waiting) {
       this.acceptUpTo(this.accepted + 1);
-      this.#bytes -= this.#sizes.shift()!;
+      this.#addBytes(-this.#sizes.shift()!);
       this.#gained++;
     }
     if (waiting > 0) this.#gained = 0;
+  }
+
+  #addBytes(bytes: number): void {
+    this.#bytes += bytes;
+    this.#all.bytes += bytes;
+  }
+
+  get #bytesAllowed(): number {
+    return Math.max(1, this.#bytesMax * (1 - this.#all.bytes / SHARED_BYTES));
   }
 
   get #size(): number {
@@ -92,6 +107,8 @@ interface FullKey {
 
 /** Applies the server's receipts to the key windows of one connection. */
 export class KeyWindows {
+  /** The size of the unaccepted calls of all keys. */
+  bytes = 0;
   /** The window of each call that the server has not reported as read, oldest first. */
   readonly #unread: KeyWindow[] = [];
   /** By service and key. */
@@ -145,7 +162,11 @@ export class KeyWindows {
     for (const window of windows) {
       const { name, key } = window.sender;
       const full = this.#fullKeys.size === 0 ? undefined : this.#fullKeys.get(`${name} ${key}`);
-      if (full !== undefined) full.window = window;
+      if (full !== undefined && full.window !== window) {
+        // The key's earlier window was dropped after its callers had given up, and must not keep its bytes.
+        full.window?.update(0, 0);
+        full.window = window;
+      }
       window.update(1, full?.waiting ?? 0);
     }
     return windows.map(({ sender }) => sender);

@@ -15,13 +15,17 @@ class Connection {
   readonly #windows: Map<string, KeyWindow> = new Map();
 
   constructor(limits: { asksMax?: number; frameBytesMax?: number } = {}) {
-    this.client = new ClientStage({ asksMax: 10_000, ...limits });
+    this.client = new ClientStage({ asksMax: 10_000, sendBytesMax: Infinity, ...limits });
     this.server = new ServerStage({ asksMax: 10_000, ...limits });
   }
 
   windowOf(key: string): KeyWindow {
     if (!this.#windows.has(key)) this.#windows.set(key, this.client.session.newKeyWindow({ name: "service", key }));
     return this.#windows.get(key)!;
+  }
+
+  dropWindows(): void {
+    this.#windows.clear();
   }
 
   /** Sends up to `count` calls, and returns for how many there was room. */
@@ -129,6 +133,29 @@ test("the window of a key that keeps up grows to 64", () => {
 
 test("a key has at most 256 KiB unaccepted, and one more call", () => {
   assertEquals(new Connection().call("a", Infinity, { text: "x".repeat(100_000) }), 3);
+});
+
+test("full keys together hold about 2 MiB, and then one call each, so that the server keeps reading", () => {
+  const link = new Connection();
+  const text = "x".repeat(16_000);
+  const sent = Array.from({ length: 100 }, (_, key) => link.call(`${key}`, Infinity, { text, isTell: true }));
+  assertLessOrEqual(sent.reduce((sum, calls) => sum + calls) * text.length, 3_500_000);
+  assertEquals(sent.at(-1), 1);
+});
+
+test("the waiting calls of a key's dropped window stop counting once its next window is used", () => {
+  const link = new Connection();
+  const text = "x".repeat(3_000_000);
+  link.call("a", 1, { text });
+  const first = link.read();
+  link.report();
+  link.dropWindows();
+  link.call("a", 1);
+  const second = link.read();
+  link.report();
+  link.accept([...first, ...second]);
+  link.report();
+  assertEquals(link.call("b", Infinity), 32);
 });
 
 test("a full key gets one call for each that is accepted, and at most 32 wait", () => {

@@ -107,6 +107,14 @@ heavyTest("idle keys reply at once beside 300 full keys, whose waiting tells exc
   await sim.run(Promise.all(range(300).map((key) => ask(sender.at(Printers, `${key}`)).print({}, { timeout: 200 }))));
 });
 
+Deno.test("idle keys reply at once beside 20 full keys with large tells", async () => {
+  const { sim, sender } = await printers();
+  const job = { ms: HOUR, text: "x".repeat(16_000) };
+  for (const key of range(20)) for (const _ of range(25)) tell(sender.at(Printers, `hot${key}`)).print(job);
+  await sim.advance(1_000);
+  await sim.run(ask(sender.at(Printers, NEIGHBOUR)).print({}, { timeout: 100 }));
+});
+
 Deno.test("long polls beside a full key delay no tell", async () => {
   const { sim, sender } = await withBacklog(HOUR);
   const polls = Promise.allSettled(OTHERS.map((key) => ask(sender.at(Printers, key)).print({ ms: HOUR })));
