@@ -187,9 +187,6 @@ export const FAILED_RUN_LIMITS = { most: 10, length: 1_048_576 } as const;
 /** How many times a job may regain its original queue position. A polling job would otherwise starve later ones. */
 export const QUEUE_POSITION_REUSES_MAX = 10;
 
-/** How long the retry of a cancelled step waits for the rates of its queue, before the step is given up. */
-export const CANCELLED_RATE_WAIT_MS = 60_000;
-
 /**
  * The default `maxSteps`, which keeps thousands of workflows that wake together from overloading a service. With a
  * queue, it bounds only the fan-out of each workflow.
