@@ -35,7 +35,9 @@ for (const [name, begin] of Object.entries(BACKGROUND)) {
     let count = 0;
     const job = act((ctx) => ctx.sleep(100).then(() => begin(ctx, () => void count++)));
     for (let n = 0; n < 55; n++) {
-      addr.send(job, { timeout: Infinity }).then((reply) => reply instanceof ReadableStream && Array.fromAsync(reply));
+      addr.send(job, { timeout: Infinity }).then((reply) =>
+        reply instanceof ReadableStream ? Array.fromAsync(reply) : []
+      );
     }
     const ms = await durationOf(stage, stage.system.shutdown());
     assertEquals({ count, ms }, { count: 55, ms: 6_500 });
