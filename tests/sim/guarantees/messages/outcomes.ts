@@ -8,7 +8,7 @@ import { ConnectionLostError } from "@cinema/cinema/remote";
 import { isFirstStart } from "../world/calm.ts";
 import { AFTERMATH_MS, type Evidence, violate } from "./laws.ts";
 import type { Receipt } from "./ledger.ts";
-import { isByClient, keyOf, speedOf } from "./plan.ts";
+import { isByClient, isByKey, keyOf, speedOf } from "./plan.ts";
 
 /** The results and the reasons of dead letters which say that the handler has never begun. */
 const UNHANDLED = ["not-delivered", "closed", "full", "timeout", "aborted", "refused", "stopped"];
