@@ -68,7 +68,7 @@ async function measure({ caller, owner }: { caller: Side; owner: Side }, load: L
   return (ownerAfter.cpuNs - ownerBefore.cpuNs + callerAfter.cpuNs - callerBefore.cpuNs) / load.count;
 }
 
-const project = await Project.create(NODE);
+const project = await Project.create({ ...NODE, package: "node@26" });
 await project.sh(`cp "${import.meta.dirname}"/*.ts . && npm init --yes --init-type=module
   (cd "${fileURLToPath(new URL("../../", import.meta.url))}" && deno task pack "${project.folder}/cinema.tgz")
   npm install --ignore-scripts ./cinema.tgz ${MOLECULER}`);

@@ -14,7 +14,7 @@ import { WireError } from "./wire_error.ts";
 /** A batch of several entries stays below this size, and so delays other frames no more than a small message does. */
 export const BATCH_BYTES_MAX = 65_536;
 
-/** The most entries of a batch. A receiver lets its actors run between batches, so that a burst fits their mailboxes. */
+/** The most entries of a batch. A receiver lets its actors run between batches, to keep up with a burst. */
 const BATCH_LENGTH_MAX = 128;
 
 /** The most bytes that an entry needs for its numbers and their punctuation. */

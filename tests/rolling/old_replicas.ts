@@ -1,7 +1,7 @@
 /**
  * Real replicas of the latest release and of this checkout replace each other, and refuse each other's calls while both
- * run. Those of an earlier format never share a store with this checkout. The workflows of both continue. It is a part of `deno task test:slow rolling`, and runs itself in the
- * released commits.
+ * run. Those of an earlier format never share a store with this checkout. The workflows of both continue. It is a part
+ * of `deno task test:slow rolling`, and runs itself in the released commits.
  *
  * @module
  */

@@ -5,6 +5,7 @@ import { BATCH_BYTES_MAX } from "../../../remote/wire/batch.ts";
 import type { KeyWindow } from "../../../remote/wire/key_windows.ts";
 import type { Inbound } from "../../../remote/wire/server_session.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
+import "../../support/dirty_buffers.ts";
 import { test } from "../../support/pure.ts";
 import { Seeded } from "../../support/seeded.ts";
 import { ClientStage, ServerStage } from "../../support/sessions.ts";
