@@ -85,6 +85,6 @@ export class RateCounts {
 
   #isNeededBy(task: Task): boolean {
     if (this.#rate === undefined) return false;
-    return task.isRepeat ? this.#host.hostedWorkflow.admission.countsRetries : this.isBeginning;
+    return task.isRepeat ? this.#host.hostedWorkflow.admission.countsRetries : this.isBeginning && !task.isUndo;
   }
 }

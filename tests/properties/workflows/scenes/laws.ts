@@ -159,6 +159,10 @@ function* nothingStalls(facts: Facts): Faults {
       yield `${it} has missed its retry at ${status.retryAt}`;
     }
     const isWorking = row.isFailing || frame.running.some(({ key }) => key === row.key);
+    // A step that a kill has interrupted waits for the rate, for a minute even after a cancellation.
+    const { queue } = facts.play.scene.kinds[row.kind];
+    const mayAwaitRate = queue?.rate !== undefined && frame.processes > 1 && frame !== facts.play.rested;
+    if (mayAwaitRate && status.waits === "queue") continue;
     const isWaiting = row.status === "running" && /^(race\S*\/)?(queue|sleep|receive)/.test(status.waits ?? "") &&
       (status.until ?? Infinity) > frame.at;
     if (!isWorking && !isWaiting && facts.awaitedBy(row.key, frame).length === 0) {

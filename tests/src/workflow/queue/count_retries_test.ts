@@ -6,7 +6,7 @@ import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import type { ManualClock } from "../../../../src/testing/spi.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
-import { at, type Code, delay, live, liveAndDie, newWorld, statuses } from "../jobs.ts";
+import { at, type Code, delay, hang, live, liveAndDie, newWorld, statuses } from "../jobs.ts";
 
 const MINUTE = 60_000;
 const options = { queue: { rate: { count: 2, per: MINUTE } } };
@@ -263,3 +263,14 @@ test("a cancelled step with an undo is given up after it has waited a minute for
     await clock.advance(MINUTE + 100);
     assertEquals((await job.status()).kind, "undone");
   }, { options: { queue: { rate: { count: 1, per: 60 * MINUTE } } } }));
+
+test("a cancelled step that a crash has interrupted waits only a minute for the rate", async () => {
+  const world = { ...newWorld(), options: { queue: { rate: { count: 1, per: 60 * MINUTE } } } };
+  const code: Code = (_, { step }) => step("charge", hang, { undo: () => {} });
+  await liveAndDie(code, (job, clock) => job.start(1).then(() => clock.advance(10_000)), world);
+  await live(code, async (job, clock) => {
+    await job.cancel();
+    await clock.advance(MINUTE + 100);
+    assertEquals((await job.status()).kind, "undone");
+  }, world);
+});
