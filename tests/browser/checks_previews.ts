@@ -101,10 +101,10 @@ export const PREVIEW_CHECKS: readonly Check[] = [
       const store = new MemoryStore();
       const Mails = workflow(
         "mail",
-        (error: string, { step }) => step("send", () => Promise.reject(new Error(error)), { tries: 1 }),
+        (error: string, { step }) => step("send", () => Promise.reject(new Error(`Reason ${error}`)), { tries: 1 }),
       );
       {
-        await using system = new ActorSystem();
+        await using system = new ActorSystem({ onUnobservedFailure() {} });
         await using before = await Entities.open(system, { store });
         await failOrders(before, ["notify"]);
         before.host(Mails);
