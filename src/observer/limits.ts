@@ -180,6 +180,9 @@ export const CAUSES_OF_KIND_MAX = 5;
 /** A cause with more steps than this stays one group, because the names of its steps probably contain ids. */
 export const STEPS_OF_CAUSE_MAX = 3;
 
+/** The newest workflows whose steps and errors a preview counts, so that it stays well within the time for a read. */
+export const DETAILS_READ_MAX = 10_000;
+
 /** The steps that the preview of a repair lists. */
 export const STEPS_LISTED_MAX = 10;
 

@@ -6918,12 +6918,14 @@ function drawErrorCounts({ errors = [], distinctErrors = 0 }, choose) {
  * @param {CountDocument} counted
  * @param {(step: string) => Part} choose Draws the control that selects the workflows at one step.
  */
-function drawStepCounts({ steps = [], distinctSteps = 0 }, choose) {
+function drawStepCounts({ steps = [], distinctSteps = 0, healthy = 0 }, choose) {
   const rows = steps.map(({ step, count: n }) =>
     box("div", "error-count", box("strong", "", \`\${count(n)} ×\`), box("div", "lines", \`at the step "\${step}"\`), choose(step))
   );
   const rest = distinctSteps - steps.length;
-  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", \`and \${plural(rest, "other step")}\`));
+  const others = healthy > 0 &&
+    box("div", "error-count", box("strong", "", \`\${count(healthy)} ×\`), box("div", "lines", "neither failing nor held"));
+  return box("div", "error-counts", others, ...rows, rest > 0 && box("p", "soft", \`and \${plural(rest, "other step")}\`));
 }
 
 // repair_dialog.js
@@ -7054,12 +7056,17 @@ class RepairDialog {
       const counted = await readRoute("count", queryOf({ details: "true" }, filter));
       this.#counted = counted;
       const { count: matches, untagged = 0, distinctSteps = 0, distinctErrors = 0 } = counted;
-      const exempt = this.#repair.body["action"] === "cancel" ? counted.irreversible ?? 0 : 0;
+      const { irreversible = 0, healthy = 0, sampled } = counted;
+      const uncancellable = this.#repair.body["action"] === "cancel" ? irreversible : 0;
+      const isExact = healthy === 0 && sampled === undefined;
+      const exempt = isExact ? uncancellable : 0;
+      const share = \`\${isExact ? "" : "At least "}\${count(uncancellable)} of them\`;
       this.#status.replaceChildren(
         ...problems,
         html("strong", {}, \`\${plural(matches, "workflow matches", "workflows match")}.\`),
         untagged === 0 ? "" : \` Not included: \${plural(untagged, "workflow")} with no tags yet, such as queued ones.\`,
-        exempt === 0 ? "" : box("p", "", \`\${count(exempt)} of them cannot be cancelled: an irreversible step has begun.\`),
+        uncancellable === 0 ? "" : box("p", "", \`\${share} cannot be cancelled: an irreversible step has begun.\`),
+        sampled === undefined ? "" : box("p", "", \`Among the newest \${count(sampled)}:\`),
         drawStepCounts(counted, (step) => this.#narrowButton(filter, "step", step, distinctSteps)),
         drawErrorCounts(counted, ({ errorId }) => this.#narrowButton(filter, "errorId", errorId, distinctErrors)),
       );
@@ -7145,7 +7152,7 @@ class RepairDialog {
       if (this.#filter !== undefined) await this.#countMatches(this.#filter, ...this.#status.children);
       return;
     }
-    setText(this.#title, \`\${this.#repair.verb}: \${outcomeOf(progress)}\`);
+    setText(this.#title, \`\${this.#repair.verb.replace(/ of$/, "")}: \${outcomeOf(progress)}\`);
     show(this.#effect, false);
     show(this.#fields, false);
     show(this.#confirm, false);
@@ -7176,7 +7183,7 @@ class RepairDialog {
     // "Held" alone would suggest that the cancel has had no effect.
     if (held > 0 && this.#repair.body["action"] === "cancel") remedies.unshift(box("p", "", UNDONE_AFTER_REPAIR));
     if (this.#repair.filter === undefined) return this.#status.replaceChildren(...remedies);
-    const now = Object.entries(statuses).map(([status, n]) => \`\${count(n)} \${status}\`);
+    const now = Object.entries(statuses).map(([status, n]) => \`\${count(n)} \${status.replace(",", " and ")}\`);
     const handled = changed + unchanged + failed;
     const counts = [
       (changed > held || held === 0) && \`\${count(changed - held)} changed\`,
@@ -7205,7 +7212,7 @@ class RepairDialog {
     this.#dialog.close();
     const toast = box("p", "toast", news?.(body, result) ?? \`Done: \${verb.toLowerCase()} \${subject}\`);
     const [status] = Object.keys(result.statuses ?? {});
-    if (status !== undefined) toast.append(\`. Status now: \${status}\`);
+    if (status !== undefined) toast.append(\`. Status now: \${status.replace(",", " and ")}\`);
     if (result.hint !== undefined) toast.append(\`. \${result.hint}\`);
     if (result.paused) toast.append(\`. The workflow is paused. \${UNTIL_RESUMED}\`);
     byId("toasts").append(toast);
@@ -8082,7 +8089,8 @@ function drawGroup(group, known, undone) {
   const { key = "", id } = some[0] ?? {};
   const isWorkflow = source in FILTERS;
   const view = isWorkflow ? "workflow" : "actor";
-  const selected = { kind, cause, step: cause && name, failedSince: isoOf(group.failedSince) };
+  const failedSince = source === "failed" && cause === undefined ? "1h" : isoOf(group.failedSince);
+  const selected = { kind, cause, step: cause && name, failedSince };
   const filter = queryOf(selected, new URLSearchParams(FILTERS[source]));
   const isMany = group.count > 1;
   const opensList = isMany && isWorkflow && (control || data);
@@ -9323,8 +9331,8 @@ function drawList(list, { kind, query, filter, isNarrowed, choices }, known) {
     const parts = ["delayed", box("span", "tally", count(queue.delayed))];
     waiting.push({ href: addressOf("queues", { kind }), isChosen: false, parts });
   }
-  const among = choiceLinks("Among these", [...links.slice(-MARKS), ...waiting]);
-  const marks = box("div", "actions soft", "among these:", among);
+  const among = choiceLinks("In any status", [...links.slice(-MARKS), ...waiting]);
+  const marks = box("div", "actions soft", "in any status:", among);
   const adjective = chosen === undefined || chosen.name === "all" ? "" : \`\${chosen.name} \`;
   const subject = \`all \${adjective}workflows of \${kind}\${isNarrowed || !chosen ? " that match the filter" : ""}\`;
   const actions = known.control && list.workflows.length > 0 && filter.size > 1

@@ -75,7 +75,7 @@ function isQueued({ kind, waits }: WorkflowStatus): boolean {
 
 function nameOf(status: WorkflowStatus | undefined): string {
   if (status === undefined) return "unknown";
-  if (status.tries !== undefined) return "failing";
+  if (status.tries !== undefined) return status.kind === "undoing" ? "undoing,failing" : "failing";
   return isQueued(status) ? "queued" : status.kind;
 }
 

@@ -42,7 +42,7 @@ const CANCEL_HINTS = Object.fromEntries(
   KNOWN_OPTIONS.deliver.names.map((name) => [name, `cancel(reason, { ${name} })`]),
 );
 
-/** Creates a handle to the workflow with this kind and key. `onlyIf` is the condition of its repairs. */
+/** Creates a handle to the workflow with this kind and key. `onlyIf` is the condition of its repairs and `history()`. */
 export function workflowRef(
   client: WorkflowClient,
   kind: string,
@@ -159,7 +159,7 @@ export function workflowRef(
     }),
     history: withCallErrors(async (options = {}) => {
       refuseUnknown(KNOWN_OPTIONS.history, options);
-      const operation = { name: "history", withOutlook: WITH_PENDING_DETAILS in options || undefined } as const;
+      const operation = { name: "history", withOutlook: WITH_PENDING_DETAILS in options || undefined, onlyIf } as const;
       return await readHistory((range) => client.operate(entityId, { ...operation, ...range }, options), options);
     }),
     pause: withCallErrors((misplaced?: unknown) => repair("pause", misplaced)),

@@ -28,10 +28,12 @@ export function drawErrorCounts({ errors = [], distinctErrors = 0 }, choose) {
  * @param {CountDocument} counted
  * @param {(step: string) => Part} choose Draws the control that selects the workflows at one step.
  */
-export function drawStepCounts({ steps = [], distinctSteps = 0 }, choose) {
+export function drawStepCounts({ steps = [], distinctSteps = 0, healthy = 0 }, choose) {
   const rows = steps.map(({ step, count: n }) =>
     box("div", "error-count", box("strong", "", `${count(n)} ×`), box("div", "lines", `at the step "${step}"`), choose(step))
   );
   const rest = distinctSteps - steps.length;
-  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", `and ${plural(rest, "other step")}`));
+  const others = healthy > 0 &&
+    box("div", "error-count", box("strong", "", `${count(healthy)} ×`), box("div", "lines", "neither failing nor held"));
+  return box("div", "error-counts", others, ...rows, rest > 0 && box("p", "soft", `and ${plural(rest, "other step")}`));
 }

@@ -80,7 +80,7 @@ Deno.test("a repair by error or step spares an order that had another error, or 
 });
 
 Deno.test("the repair of one workflow is refused after each kind of change, and works with a new preview", async () => {
-  type Input = "again" | "tag" | "hold" | "undo" | "child" | "wait";
+  type Input = "again" | "tag" | "hold" | "undo" | "child" | "wait" | "queued";
   const gate = { isOpen: false };
   const Children = workflow<void, void, { type: "go" }>("child");
   const Jobs = workflow<Input, void, { type: "go" }>("job");
@@ -102,7 +102,7 @@ Deno.test("the repair of one workflow is refused after each kind of change, and 
       if (input === "again") return again("wait");
     }, { rerun: "wait", queue: { group: (input) => input } });
   });
-  await settle(entities.pauseQueue(Jobs, { group: "tag" }));
+  for (const group of ["tag", "queued"]) await settle(entities.pauseQueue(Jobs, { group }));
   const at = (key: string) => entities.at(Jobs, key);
   const changes: Record<string, [input: Input, change: () => Promise<unknown>, before?: () => Promise<unknown>]> = {
     again: ["again", () => at("again").send({ type: "go" })],
@@ -111,6 +111,9 @@ Deno.test("the repair of one workflow is refused after each kind of change, and 
     resume: ["wait", () => at("resume").resume(), () => at("resume").pause()],
     start: ["wait", () => at("start").start("wait")],
     arrival: ["child", () => entities.at(Children, "arrival").send({ type: "go" }), () => at("arrival").pause()],
+    admission: ["queued", () => entities.resumeQueue(Jobs, { group: "queued" })],
+    message: ["child", () => at("message").send({ type: "go" })],
+    child: ["child", () => entities.at(Children, "child").pause()],
     held: ["hold", () => at("held").retry()],
     undo: ["undo", () => at("undo").skip("second", undefined, { isUndo: true })],
   };
@@ -128,7 +131,7 @@ Deno.test("the repair of one workflow is refused after each kind of change, and 
   }
 });
 
-Deno.test("pause, resume and retry reach a workflow that has moved on, but none that has started since", async () => {
+Deno.test("pause and retry reach a workflow that has moved on, but none that has started since, and resume keeps a new pause", async () => {
   const Polls = workflow("poll", async (_: void, { sleep }) => {
     while (true) await sleep(300);
   });
@@ -138,10 +141,15 @@ Deno.test("pause, resume and retry reach a workflow that has moved on, but none 
   await settle(Promise.resolve());
   await settle(entities.at(Polls, "new").start());
   const request = { kind: "poll", filter: { status: "running" }, count, seenAt };
-  for (const [action, changed] of Object.entries({ cancel: 0, pause: 1, resume: 1 })) {
+  for (const [action, changed] of Object.entries({ cancel: 0, pause: 1, resume: 0 })) {
     const { body } = await post({ ...request, action });
     assertEquals({ total: body.total, changed: body.changed }, { total: 1, changed }, action);
   }
+  const paused = await read("count.json?kind=poll&isPaused=true");
+  await settle(Promise.resolve());
+  await settle(entities.at(Polls, "old").send({ type: "any" } as never));
+  const resume = { action: "resume", kind: "poll", key: "old", seenAt: paused.seenAt };
+  assertEquals((await post(resume)).body.changed, 1);
   assertEquals((await post({ ...request, action: "retry" })).body.spared[0].reason, "it is neither held nor failing");
 });
 
@@ -160,6 +168,33 @@ Deno.test("a failing order that is past an irreversible step is listed as such, 
   const { body } = await post({ action: "cancel", kind: "order", filter: { step: "mail" }, count, seenAt });
   assertEquals({ changed: body.changed, keys: body.spared[0].keys }, { changed: 1, keys: ["shipped"] });
   assertMatch(body.spared[0].reason, /irreversible step "ship"/);
+});
+
+Deno.test("a bulk cancel spares a parent whose grandchild has shipped, and reaches paused jobs that a queue admits", async () => {
+  const shipped = new Set<string>();
+  const Orders = workflow<number, void>("order");
+  const Mails = workflow("mail", (_: void, { step }) => step("send", () => {}));
+  const { sim, read, post, settle, entities } = await service((worker) => {
+    worker.host(Mails, { queue: {} });
+    worker.host(Orders, async (depth, { call, key, sleep, step, tag }) => {
+      tag({ depth: `${depth}` });
+      if (depth < 2) return await call(Orders, `${key}+`, depth + 1);
+      await step("ship", () => shipped.has(key) ? undefined : Promise.reject(new Error("503")), { backoff: () => 500 });
+      await sleep(DAY);
+    });
+  });
+  await settle(entities.pauseQueue(Mails));
+  await settle(entities.at(Mails, "1").start());
+  await settle(entities.at(Mails, "1").pause());
+  for (const key of ["ships", "fails"]) await settle(entities.at(Orders, key).start(0));
+  const { count, seenAt, healthy } = await read("count.json?kind=order&tag=depth=0&details=true");
+  assertEquals({ count, healthy }, { count: 2, healthy: 2 });
+  await sim.advance(100);
+  shipped.add("ships++");
+  await settle(entities.resumeQueue(Mails));
+  const { body } = await post({ action: "cancel", kind: "order", filter: { tag: "depth=0" }, count, seenAt });
+  assertEquals({ changed: body.changed, keys: body.spared[0].keys }, { changed: 1, keys: ["ships"] });
+  assertEquals((await post({ action: "cancel", kind: "mail", key: "1", seenAt })).body.changed, 1);
 });
 
 Deno.test("a job that is woken in a full queue is reported as queued, and one that gets a slot is not", async () => {
