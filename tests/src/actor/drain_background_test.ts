@@ -18,7 +18,7 @@ const BACKGROUND: Record<string, (ctx: Context<Do>, done: () => void) => unknown
   "pipes": (ctx, done) => ctx.pipeToSelf(ctx.sleep(1_000), () => act(done)),
   "late replies": (ctx, done) => {
     const reply = new LateReply<void>();
-    ctx.sleep(1_000).then(() => reply.resolve(done()), () => {});
+    ctx.sleep(1_000).then(() => reply.resolve(done()), (error) => reply.reject(error));
     return reply;
   },
   "reply streams": (ctx, done) =>
