@@ -9,7 +9,8 @@ import { type ActorRef, ActorSystem, type Addr } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, entity } from "@cinema/cinema/durable";
 import { protocol } from "@cinema/cinema/remote";
-import { expectHandled, nsPerOperation, times } from "../support/compare.ts";
+import { expectHandled, times } from "../support/compare.ts";
+import { cpuMs } from "../support/cpu_time.ts";
 import { medianPair, type Pair, ratioOf } from "../support/median_pair.ts";
 import { type Count, Counter, type Tick } from "./counter.ts";
 
@@ -66,8 +67,14 @@ async function send(at: Lookup, { verb, count, senders = 1 }: Load): Promise<voi
   expectHandled(accepted, count);
 }
 
+async function cpuNsEach(run: () => Promise<void>, operations: number): Promise<number> {
+  const start = cpuMs();
+  await run();
+  return (cpuMs() - start) * 1e6 / operations;
+}
+
 function compareMessages(name: string, sides: Record<"floor" | "byKey", Lookup>, load: Load): Promise<void> {
-  const time = (at: Lookup) => nsPerOperation(() => send(at, load), load.count, false);
+  const time = (at: Lookup) => cpuNsEach(() => send(at, load), load.count);
   return printRow(`${load.verb}: ${name}`, "ns", async () => [await time(sides.floor), await time(sides.byKey)]);
 }
 
@@ -130,7 +137,7 @@ async function compareInCluster(): Promise<void> {
 console.log("| for each operation | floor | by key | ratio |\n| --- | --- | --- | --- |");
 await compareInProcess();
 await compareInCluster();
-await compareStarts("the start and first reply of a key", "ns", (start) => nsPerOperation(start, NEW_KEYS, false));
+await compareStarts("the start and first reply of a key", "ns", (start) => cpuNsEach(start, NEW_KEYS));
 await compareStarts("the heap of a live key", "bytes", async (start) => {
   const before = await heapUsed();
   await start();
