@@ -72,8 +72,11 @@ export class RateCounts {
     if (this.#isNeededBy(task)) {
       if (!this.#hasCount) return false;
       this.#isSpent = true;
-      const { hostedWorkflow, shard } = this.#host;
-      if (!hostedWorkflow.attemptDelays.accepts(this.#rate!.countedAt!, shard.now())) return false;
+      const { hostedWorkflow, shard, hostedAt } = this.#host;
+      const countedAt = this.#rate!.countedAt!;
+      // The shard's previous owner may have used the count.
+      if (task.isRepeat && countedAt < hostedAt) return false;
+      if (!hostedWorkflow.attemptDelays.accepts(countedAt, shard.now())) return false;
     }
     this.#hasBegun = true;
     return true;

@@ -274,3 +274,12 @@ test("a cancelled step that a crash has interrupted waits only a minute for the 
     assertEquals((await job.status()).kind, "undone");
   }, world);
 });
+
+test("a step that is repeated right after a crash does not use its count twice", async () => {
+  const world = { ...newWorld(), options: { queue: { rate: { count: 1, per: MINUTE } } } };
+  let calls = 0;
+  const code: Code = (_, { step }) => step("request", () => (calls++, hang()));
+  await liveAndDie(code, (job, clock) => job.start(1).then(() => clock.advance(10)), world);
+  await liveAndDie(code, (_, clock) => clock.advance(MINUTE / 2), world);
+  assertEquals(calls, 1);
+});
