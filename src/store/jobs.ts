@@ -54,6 +54,12 @@ export interface JobRow extends JobVersion {
   readonly isDismissed?: true | undefined;
 }
 
+/** What a grant says about the rates of its job. The field names are stored. */
+export interface GrantedRate {
+  /** When the rates counted the job, as Unix time in ms. It is absent if they did not, or the job has waited since. */
+  readonly countedAt?: number | undefined;
+}
+
 /** A row of the `job` table. */
 export interface StoredJob extends JobRow {
   readonly key: string;

@@ -68,7 +68,9 @@ export class JobLoans {
     this.#timer = undefined;
     this.#isSearching = true;
     const nodes = borrowers();
-    for (let left = nodes.length, count; left > 0 && (count = lendable().length) > 0; left--) {
+    for (let left = nodes.length; left > 0; left--) {
+      const count = lendable().length;
+      if (count === 0) break;
       const invitations = await this.#ask(nodes[this.#asked++ % nodes.length]!, count);
       const jobs = lendable().slice(0, invitations.length);
       await Promise.all(jobs.map((lend, at) => lend(invitations[at]!)));

@@ -6,8 +6,7 @@
 import { keepDistinct } from "../../base/data/short_text.ts";
 import type { Message } from "../../actor/message.ts";
 import type { ErrorCode } from "../../keyed/error_codes.ts";
-import type { JobRow, JobState, JobVersion, LenderField } from "../../store/jobs.ts";
-import type { GrantedRate } from "../history/history.ts";
+import type { GrantedRate, JobRow, JobState, JobVersion, LenderField } from "../../store/jobs.ts";
 import type { GroupRule, RuleCounts } from "./group_rules.ts";
 import { QUEUE_ID_LENGTH_MAX } from "./limits.ts";
 import type { Limits, QueueOverrides, QueueStatus } from "./options.ts";

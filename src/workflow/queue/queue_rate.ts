@@ -8,7 +8,7 @@ import { Collection } from "../../durable/collection/collection.ts";
 import { ROWS_PER_READ_MAX } from "../../durable/collection/limits.ts";
 import { CHORES_PER_TURN_MAX } from "./limits.ts";
 import type { Limits } from "./options.ts";
-import { type OverrideRecord } from "./overrides.ts";
+import type { OverrideRecord } from "./overrides.ts";
 
 /** The part of a queue's stored state that {@linkcode QueueRate} uses. The field names must not change. */
 export interface QueueRateState {

@@ -6,7 +6,7 @@
  * @module
  */
 
-import type { GrantedRate } from "../history/history.ts";
+import type { GrantedRate } from "../../store/jobs.ts";
 import type { Task } from "./task.ts";
 import type { StepsHost } from "./steps_host.ts";
 

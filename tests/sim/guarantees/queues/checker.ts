@@ -24,7 +24,7 @@ export const queues: Checker<Setup, Step> = {
   calls: ["Entities.limitQueue", "Entities.pauseQueue", "Entities.resumeQueue"],
   seeds: {
     gate: [6, 8, 10, 14, 18, 30, 35, 42],
-    found: [2165, 2183],
+    found: { 2165: "After a quick takeover, an interrupted step used its count of the rate again" },
     faultless: [1, 8],
     slow: 100,
   },
