@@ -6,7 +6,7 @@
  * @module
  */
 
-import type { GrantedRate } from "../history/history.ts";
+import type { GrantedRate } from "../../store/jobs.ts";
 import type { Task } from "./task.ts";
 import type { StepsHost } from "./steps_host.ts";
 
@@ -72,8 +72,11 @@ export class RateCounts {
     if (this.#isNeededBy(task)) {
       if (!this.#hasCount) return false;
       this.#isSpent = true;
-      const { hostedWorkflow, shard } = this.#host;
-      if (!hostedWorkflow.attemptDelays.accepts(this.#rate!.countedAt!, shard.now())) return false;
+      const { hostedWorkflow, shard, hostedAt } = this.#host;
+      const countedAt = this.#rate!.countedAt!;
+      // The shard's previous owner may have used the count.
+      if (task.isRepeat && countedAt < hostedAt) return false;
+      if (!hostedWorkflow.attemptDelays.accepts(countedAt, shard.now())) return false;
     }
     this.#hasBegun = true;
     return true;
