@@ -33,7 +33,7 @@ export function deleteWorkflow({ ctx, host, history }: JournalTurn): boolean {
   ctx.delete();
   deleteOutput(ctx, host.name, history);
   ctx.open("mark the deletion").answered = tombstoneOf(ctx.now);
-  host.deleted(ctx.key);
+  host.deleted(ctx.key, "deleted");
   return true;
 }
 

@@ -38,6 +38,7 @@ export const repairs: Checker<Setup, Step> = {
       218: "retry() returned true after a failing step had succeeded",
       70243: "A skip that terminate() had interrupted failed as unknown",
       70271: "delete() failed as not delivered, although it had deleted the workflow",
+      248129: "A skip that had begun the next run returned false when its commit failed",
     },
   },
   draw,

@@ -33,3 +33,20 @@ for (const isRepeated of [false, true]) {
     assertEquals((await order.history())!.result, isRepeated ? "second" : undefined);
   });
 }
+
+Deno.test("a skip that ends a run before its next one is repeated if its commit fails", async () => {
+  using _log = recordLog();
+  const clock = new ManualClock();
+  const store = new AuditedStore();
+  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system, { store });
+  const Mails = workflow("mail", (n: number, { step }) => step("send", () => n === 1 ? Promise.reject("503") : n));
+  entities.host(Mails, { rerun: "wait" });
+  const mail = entities.at(Mails, "a");
+  for (const n of [1, 2]) await mail.start(n).then(() => clock.advance(100));
+
+  store.failCommits(1);
+  const skipped = mail.skip("send", 0);
+  await clock.advance(10_000);
+  assertEquals({ isSkipped: await skipped, result: (await mail.history())!.result }, { isSkipped: true, result: 2 });
+});
