@@ -170,7 +170,7 @@ Deno.test("a failing order that is past an irreversible step is listed as such, 
   assertMatch(body.spared[0].reason, /irreversible step "ship"/);
 });
 
-Deno.test("a bulk cancel spares a parent whose grandchild has shipped, and reaches paused jobs that a queue admits", async () => {
+Deno.test("a bulk cancel spares a parent whose grandchild has shipped, and reaches a paused job that is admitted and gets messages", async () => {
   const shipped = new Set<string>();
   const Orders = workflow<number, void>("order");
   const Mails = workflow("mail", (_: void, { step }) => step("send", () => {}));
@@ -192,6 +192,7 @@ Deno.test("a bulk cancel spares a parent whose grandchild has shipped, and reach
   await sim.advance(100);
   shipped.add("ships++");
   await settle(entities.resumeQueue(Mails));
+  await settle(entities.at(Mails, "1").send({ type: "heartbeat" } as never));
   const { body } = await post({ action: "cancel", kind: "order", filter: { tag: "depth=0" }, count, seenAt });
   assertEquals({ changed: body.changed, keys: body.spared[0].keys }, { changed: 1, keys: ["ships"] });
   assertEquals((await post({ action: "cancel", kind: "mail", key: "1", seenAt })).body.changed, 1);
