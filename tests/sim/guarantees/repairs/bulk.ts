@@ -73,7 +73,7 @@ export function drawIncident(dice: Dice, faults: readonly Fault[], id: string): 
 export class Incidents {
   readonly #desk: Desk;
   readonly #sales: Map<string, Sale> = new Map();
-  /** The keys that a repair must not touch, or must touch, if it is known by the end. */
+  /** One for each incident that had a preview. `touched` has the keys that were cancelled or terminated. */
   readonly #judges: ((history: RepairsHistory, touched: ReadonlySet<string>) => void)[] = [];
 
   constructor(desk: Desk) {
@@ -168,7 +168,8 @@ async function confirm(body: Record<string, unknown>, kind: ReachedKind): Promis
   // A repair pauses between its looks at the result, also in real time, which would make a history unrepeatable.
   const clock = { schedule: (_: number, due: () => void) => ({ cancel() {}, queued: queueMicrotask(due) }) };
   const calls = { at: entities.at.bind(entities), list: entities.list.bind(entities), system: { clock } };
-  const finder = { hostedKind: () => ({ ...kind, view: { entities: calls, report } }) } as unknown as KindFinder;
+  const view = { entities: calls, report, isHosted: (name: string) => kind.view.isHosted(name) };
+  const finder = { hostedKind: () => ({ ...kind, view }) } as unknown as KindFinder;
   const progress = await repair(body, finder, SHOWS_ALL);
   while (true) {
     const { value } = await progress.next();
