@@ -42,7 +42,7 @@ const CANCEL_HINTS = Object.fromEntries(
   KNOWN_OPTIONS.deliver.names.map((name) => [name, `cancel(reason, { ${name} })`]),
 );
 
-/** Creates a handle to the workflow with this kind and key. `onlyIf` is the condition of its repairs and `history()`. */
+/** Creates a handle to a workflow. `onlyIf` is the condition of its repairs and of `history()`. */
 export function workflowRef(
   client: WorkflowClient,
   kind: string,
