@@ -4,6 +4,7 @@ import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { inFolder } from "../../../support/folder.ts";
+import { until } from "../../../support/patience.ts";
 import { needs } from "../../../support/permissions.ts";
 import { test } from "../../../support/pure.ts";
 import { add, Balance, Kept, KeptAccount, live, Plain } from "../accounts.ts";
@@ -42,7 +43,8 @@ test("a projection gets an actor's deletion and the events of the recreated acto
     await entities.at(Kept, "ada").send(add(2));
     await told.caughtUp();
     assertEquals(types.slice(0, 2), ["added", "~deleted"]);
-    assertEquals(types.filter((type) => type === "added").length, 3);
+    // The third is that of the stored tell to "bob", which may be committed after the last reply.
+    await until(() => types.filter((type) => type === "added").length === 3);
   });
 });
 
