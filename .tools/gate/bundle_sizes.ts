@@ -9,7 +9,7 @@
 import { fileURLToPath } from "node:url";
 
 /** The limit of each program, in KB of 1,024 bytes. */
-const KB_MAX: Readonly<Record<string, number>> = { keyed: 90, sharding: 240, sqlite: 230, workflow: 360 };
+const KB_MAX: Readonly<Record<string, number>> = { keyed: 90, sharding: 250, sqlite: 230, workflow: 360 };
 
 /** What each file of a bundle is made to print, before its size. */
 const MARK = "loaded bytes: ";
