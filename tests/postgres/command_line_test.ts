@@ -139,7 +139,7 @@ Deno.test("a cancel through the inbox is refused after an irreversible transacti
   await withWorker(store, async (entities) => {
     entities.host(Parcels, async (_, { receive, step, transaction }) => {
       await step("charge", () => {}, { undo: () => undone.push("charge") });
-      await transaction("ship", client.client, () => {}, { irreversible: true });
+      await transaction("ship", client.client as never, () => {}, { irreversible: true });
       await receive("lost");
       throw new Rejection("The parcel is lost");
     });
