@@ -11,7 +11,6 @@ import { Outbox } from "../../../../src/durable/delivery/outbox.ts";
 import { SuspectLog } from "../../../../src/durable/crashes/suspect_log.ts";
 import { Entities, workflow } from "../../../../src/durable/mod.ts";
 import type { Turn } from "../../../../src/store/turn.ts";
-import { Reports } from "../../../../src/actor/runtime/reporting/reports.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
@@ -112,7 +111,6 @@ test("a wait for a tell ends its postponement, even before the tell's queue has 
   const outbox = new Outbox({
     receiverLost: () => undefined,
     now: () => clock.now(),
-    reports: new Reports(clock),
     clock,
     timers: clock,
     store: { tells: () => Promise.resolve([]) },

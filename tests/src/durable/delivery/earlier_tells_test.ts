@@ -241,7 +241,6 @@ Deno.test("the receivers of an outbox include those of tells that it has not rea
   const outbox = new Outbox({
     receiverLost: () => undefined,
     now: () => clock.now(),
-    reports: new Reports(clock),
     ...{ clock, timers: clock, shard: undefined, busy: undefined, probe: undefined, emit: () => {} },
     store: { tells: () => new Promise(() => {}) },
     isHosted: () => true,

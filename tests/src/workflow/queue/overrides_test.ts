@@ -250,6 +250,7 @@ test("the observer's view has the hosted limits, and the metrics count the overr
       hosted: { concurrency: 10, limit: Infinity, groupLimit: Infinity },
       pausedGroups: 2,
       overriddenGroups: 3,
+      countAgeMs: 0,
       hasGroups: true,
     });
     assertEquals(await new StoreFigures(views).ofQueues("overrideCount"), new Map([["job", 5]]));
