@@ -4,6 +4,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { UnobservedFailure } from "../../../../mod.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import type { ManualClock } from "../../../../src/testing/spi.ts";
+import { parkAll } from "../../../support/parking.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { at, type Code, delay, hang, live, liveAndDie, newWorld, statuses } from "../jobs.ts";
@@ -263,6 +264,19 @@ test("a cancelled step with an undo is given up after it has waited a minute for
     await clock.advance(MINUTE + 100);
     assertEquals((await job.status()).kind, "undone");
   }, { options: { queue: { rate: { count: 1, per: 60 * MINUTE } } } }));
+
+test("a parked job returns to give up a cancelled step that waits for the rate", async () => {
+  using _parking = parkAll();
+  let isUndone = false;
+  const code: Code = (_, { step }) => step("request", fail, { undo: () => void (isUndone = true) });
+  await live(code, async (job, clock) => {
+    await job.start(0);
+    await clock.advance(10_000);
+    await job.cancel();
+    await clock.advance(2 * MINUTE);
+    assert(isUndone);
+  }, { options: { queue: { rate: { count: 1, per: 60 * MINUTE } } } });
+});
 
 test("a cancelled step that a crash has interrupted waits only a minute for the rate", async () => {
   const world = { ...newWorld(), options: { queue: { rate: { count: 1, per: 60 * MINUTE } } } };
