@@ -71,7 +71,7 @@ rule("A store lists each priority and group once, and finds the first borrower o
   assertEquals(await keysOf(engine.readyJobsAbove("k", -1, ["b", "c"], 5)), "7");
   assertEquals(await keysOf(engine.readyJobsAbove("k", 0, ["c"], 5)), "");
   assertEquals(await engine.kindsWithJobs(["other", "k"], ["working", "ready"]), ["k"]);
-  assertEquals(await engine.kindsWithJobs(["k"], ["working"]), []);
+  assertEquals(await engine.kindsWithJobs(["k"], ["aside"]), []);
   assertEquals(await keysOf(engine.borrowers("k", "lender", ["p", "q", "r"])), "3 4");
   assertEquals(await keysOf(engine.borrowers("k", "groupLender", ["p", "q"])), "3");
 });

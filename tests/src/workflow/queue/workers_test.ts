@@ -71,6 +71,26 @@ for (const isPaused of [false, true]) {
   });
 }
 
+Deno.test("a frozen replica begins no job in a pause of a queue without a rate", async () => {
+  using _quiet = recordLog();
+  const options = { maxSteps: 100, queue: {} };
+  const sim = await fleetOf({ a: options, b: options });
+  const owner = assignShards(QUEUE_KIND, SHARDS, ["a", "b"])[shardOf(Jobs.name, SHARDS)]!;
+  const entities = sim.entities.get(owner)!;
+  await sim.run(entities.pauseQueue(Jobs));
+  await sim.begin(keysUpTo(20), { ms: 1 });
+  await sim.advance(100);
+  sim.pause(owner === "a" ? "b" : "a", 2_000);
+  await sim.run(entities.resumeQueue(Jobs));
+  await sim.advance(1_000);
+  await sim.run(entities.pauseQueue(Jobs));
+  const before = sim.attempts.length;
+  await sim.advance(2_000);
+  assertEquals(sim.attempts.length, before);
+  await sim.run(entities.resumeQueue(Jobs));
+  await sim.finish(keysUpTo(20), 10_000);
+});
+
 Deno.test("idle queues cost one read of jobs together", async () => {
   let reads = 0;
   const store = interceptedStore(new MemoryStore({ shards: 2, forgets: false }), {
