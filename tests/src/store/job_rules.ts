@@ -71,7 +71,7 @@ rule("A store lists each priority and group once, and finds the first borrower o
   assertEquals(await keysOf(engine.readyJobsAbove("k", -1, ["b", "c"], 5)), "7");
   assertEquals(await keysOf(engine.readyJobsAbove("k", 0, ["c"], 5)), "");
   assertEquals(await engine.kindsWithJobs(["other", "k"], ["working", "ready"]), ["k"]);
-  assertEquals(await engine.kindsWithJobs(["k"], ["idle"]), []);
+  assertEquals(await engine.kindsWithJobs(["k"], ["aside"]), []);
   assertEquals(await keysOf(engine.borrowers("k", "lender", ["p", "q", "r"])), "3 4");
   assertEquals(await keysOf(engine.borrowers("k", "groupLender", ["p", "q"])), "3");
 });
@@ -92,7 +92,7 @@ rule("A census has the totals, and the groups that are named, largest or oldest"
   const large = { ...none, waiting: 2, since: 8 };
   assertEquals(await takeCensus(scope, request), {
     total: { delayed: 1, waiting: 2, working: 1, idle: 1, ready: 1, aside: 1, lenders, since: 3 },
-    groupCount: 5,
+    groupCount: 4,
     groups: new Map<string, JobCounts>([
       ["large", large],
       ["old", { ...none, ready: 1, since: 3 }],
