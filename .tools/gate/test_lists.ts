@@ -150,7 +150,6 @@ export const HEAVY: readonly string[] = [
   "tests/cluster/busy_node_",
   "tests/cluster/many_names_",
   "tests/cluster/node/own_actors_memory_",
-  "tests/examples/large_batch_",
   "tests/examples/remedies/",
   "tests/remote/backpressure_",
   "tests/remote/ended_names_",

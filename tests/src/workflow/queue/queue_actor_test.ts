@@ -300,7 +300,7 @@ test("the status of a workflow and of its queue say who waits, and for how long"
     assertEquals(await entities.at(Tasks, "b").start({}), false);
     assertEquals(await entities.queue(Tasks), {
       ...{ limit: 1, groupLimit: Infinity, running: 1, waiting: 1, oldestMs: MINUTE, runningKeys: ["a"] },
-      groups: [{ name: "y", running: 0, waiting: 1 }, { name: "x", running: 1, waiting: 0 }],
+      groups: [{ name: "x", running: 1, waiting: 0 }, { name: "y", running: 0, waiting: 1 }],
     });
     await assertRejects(() => entities.queue(Pauses), TypeError, "not hosted with the option queue");
   });
