@@ -49,13 +49,18 @@ export class WithheldAsks {
     if (withheld !== undefined) ask.withhold?.();
   }
 
-  /** Removes an ask that has settled. */
-  remove(ref: object, ask: OpenAsk | undefined): void {
+  /** Removes an ask that has settled. Returns whether it was part of the latest run. */
+  remove(ref: object, ask: OpenAsk | undefined): boolean {
     const run = runs.get(ref)?.get(this.#node);
-    if (ask !== undefined && run?.asks.delete(ask) && run.asks.size === 0) runs.get(ref)!.delete(this.#node);
+    if (ask === undefined || !run?.asks.delete(ask)) return false;
+    if (run.asks.size === 0) runs.get(ref)!.delete(this.#node);
+    return true;
   }
 
-  /** Withholds the asks to `ref` that have not started. */
+  /**
+   * Withholds the asks to `ref` that have not started. They return ahead of the senders that wait for room, so call it
+   * only after a reply of their own run: all earlier messages of their node have started by then.
+   */
   withhold(ref: object): void {
     const run = runs.get(ref)?.get(this.#node);
     if (run?.owner !== this || this.#withheld.has(run)) return;

@@ -8,7 +8,6 @@ import { QUEUED_DELIVERIES_MAX } from "../../../../src/durable/limits.ts";
 import { Outbox } from "../../../../src/durable/delivery/outbox.ts";
 import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "../../../../src/durable/mod.ts";
 import { BACKGROUND_MOVES_MAX } from "../../../../src/sharding/limits.ts";
-import { Reports } from "../../../../src/actor/runtime/reporting/reports.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
