@@ -26,7 +26,6 @@ export const messages: Checker<Setup, Step> = {
     found: {
       1: "A tell by key that had waited for room was handled, and also a dead letter",
       9: "A receiver that ignores its count of bounces lets a message overtake one that it has sent back",
-      195: "Asks that were withheld after the large reply to an earlier ask returned ahead of those that waited for room",
     },
   },
   draw,

@@ -238,10 +238,8 @@ Deno.test("a saturated connection sheds asks after one times out, except those w
   const caller = await nodes.start("b", () => {});
   const call = (timeout: number) => outcomeOf(worker(caller).count({ id: 0 }, { timeout }));
   await nodes.run(call(5_000));
-  // The asks to one full key wait with their sender, so it takes many keys to saturate the connection.
-  const busy = upTo(32).map((n) => worker(caller, `busy ${n}`));
-  const slow = Promise.all([worker(caller), ...busy].map((each) => each.work({ id: 0, ms: 1_000 })));
-  const burst = upTo(REMOTE_ASKS_MAX + 1).map((n) => outcomeOf(busy[n % 32]!.count({ id: 0 }, { timeout: 60_000 })));
+  const slow = worker(caller).work({ id: 0, ms: 1_000 });
+  const burst = upTo(REMOTE_ASKS_MAX + 1).map(() => call(60_000));
   assertNotEquals(await nodes.run(call(100)), "refused");
   assertEquals(await nodes.run(Promise.all([call(100), call(60_000)])), ["refused", "ok"]);
   await slow;
