@@ -92,7 +92,7 @@ rule("A census has the totals, and the groups that are named, largest or oldest"
   const large = { ...none, waiting: 2, since: 8 };
   assertEquals(await takeCensus(scope, request), {
     total: { delayed: 1, waiting: 2, working: 1, idle: 1, ready: 1, aside: 1, lenders, since: 3 },
-    groupCount: 4,
+    groupCount: 5,
     groups: new Map<string, JobCounts>([
       ["large", large],
       ["old", { ...none, ready: 1, since: 3 }],
