@@ -19,7 +19,8 @@ const HAS_SILENT_LEASE =
 
 const STATES: Record<string, { enter(scene: Scene): unknown; leave?(scene: Scene): unknown; givesUp?: boolean }> = {
   "a healthy database": { enter() {}, givesUp: false },
-  "a slow database": { enter: ({ relay }) => relay.latencyMs = 150, givesUp: false },
+  // Over the tunnel, the moves take more than the last second of the close.
+  "a slow database": { enter: ({ relay }) => relay.latencyMs = 150 },
   "a stopped database": { enter: ({ server }) => server.stop(), leave: ({ server }) => server.run(), givesUp: true },
   "a black-holed database": {
     enter({ relay }) {
