@@ -17,7 +17,10 @@ export interface ReadCall {
 interface FullKey {
   readonly targetActor: string;
   readonly key: string;
-  waiting: number;
+  /** The calls that wait, oldest first, each with its position among all that have waited. */
+  readonly waiting: Map<ReadCall, number>;
+  /** How many have waited. */
+  joined: number;
 }
 
 /** Tells a client which of its calls were read, and which keys are full. It has no state for other keys. */
@@ -44,7 +47,7 @@ export class KeyReceipts {
 
   /** Counts a call that its mailbox has accepted, or that has failed. */
   accept(call: ReadCall): void {
-    if (call.stage === "waiting") this.#countWaiting(call, -1);
+    if (call.stage === "waiting") this.#changeKeyOf(call).waiting.delete(call);
     this.isDue ||= call.stage === "waiting" || call.envelope.wantsReceipt;
     call.stage = "accepted";
   }
@@ -57,11 +60,15 @@ export class KeyReceipts {
     for (const call of calls) {
       if (call.stage === "accepted") continue;
       call.stage = "waiting";
-      this.#countWaiting(call, 1);
+      const full = this.#changeKeyOf(call);
+      full.waiting.set(call, full.joined++);
     }
-    for (const { targetActor, key, waiting } of this.#changed) {
-      this.#writer.append({ control: "full", targetActor, key, credit: { accepted: 0, messages: waiting, bytes: 0 } });
-      if (waiting === 0) this.#fullKeys.delete(`${targetActor} ${key}`);
+    for (const { targetActor, key, waiting, joined } of this.#changed) {
+      // An ask that has timed out keeps its place while an earlier call waits, so later ones stay with their sender.
+      const [oldest = joined] = waiting.values();
+      const messages = joined - oldest;
+      this.#writer.append({ control: "full", targetActor, key, credit: { accepted: 0, messages, bytes: 0 } });
+      if (messages === 0) this.#fullKeys.delete(`${targetActor} ${key}`);
     }
     this.#changed.clear();
     this.#unreported = [];
@@ -70,11 +77,12 @@ export class KeyReceipts {
     return true;
   }
 
-  #countWaiting({ envelope: { targetActor, key } }: ReadCall, change: 1 | -1): void {
+  /** Returns the full key of a call, and puts it into the next receipt. */
+  #changeKeyOf({ envelope: { targetActor, key } }: ReadCall): FullKey {
     const name = `${targetActor} ${key}`;
-    const full = this.#fullKeys.get(name) ?? { targetActor, key, waiting: 0 };
-    full.waiting += change;
+    const full = this.#fullKeys.get(name) ?? { targetActor, key, waiting: new Map(), joined: 0 };
     this.#fullKeys.set(name, full);
     this.#changed.add(full);
+    return full;
   }
 }

@@ -2,8 +2,8 @@
  * The client's side of flow control for calls by key. `key_receipts.ts` has the server's side.
  *
  * The server reports how many calls of the connection it has read, and names each _full_ key, with the number of its
- * calls that wait for the mailbox. All other calls that it has read are accepted. A call holds a place in the window of
- * its own key until then, so a full key delays no other.
+ * calls from the oldest that waits for the mailbox. All other calls that it has read are accepted. A call holds a place
+ * in the window of its own key until then, so a full key delays no other.
  * @module
  */
 

@@ -171,6 +171,20 @@ Deno.test('the backlog of a full key stays with its sender, and fails as "not-de
   assertGreater(outcomes.filter((outcome) => outcome === "not-delivered").length, 150);
 });
 
+Deno.test("asks that time out behind a stuck tell keep later asks with their sender, until the key goes on", async () => {
+  const { sim, sender } = await printers();
+  const hot = sender.at(Printers, HOT);
+  // One runs, four are in the mailbox, and one waits.
+  for (const n of range(6)) tell(hot).print({ n, ms: n === 0 ? 60_000 : 0 });
+  const outcomes: string[] = [];
+  for (const _ of range(100)) {
+    await sim.run(ask(hot).print({}, { timeout: 200 }).catch((error: MessageError) => outcomes.push(error.outcome)));
+  }
+  assertEquals(new Set(outcomes.slice(40)), new Set(["not-delivered"]));
+  await sim.advance(40_000);
+  assertEquals(await sim.run(ask(hot).printed()), range(6));
+});
+
 heavyTest(
   "keys keep their order while they fill in turn, and connections break",
   () =>
