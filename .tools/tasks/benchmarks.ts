@@ -80,7 +80,7 @@ export const BENCHMARKS: Choices = {
   },
   "long-jobs": {
     description:
-      "How long jobs of minutes wait on 8 and 32 simulated workers with 64 and 1,024 shards, beside an ideal queue; in a quarter of an hour; takes one number of each",
+      "How long jobs of minutes wait on 8 and 32 simulated workers with a queue and with 64 and 1,024 shards, beside an ideal queue; in a quarter of an hour; takes the workers, and the shards or queue",
     commands: ["run bench/durable/long_jobs.ts"],
   },
   "schedules": {

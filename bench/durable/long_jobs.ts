@@ -1,8 +1,9 @@
 /**
  * Measures how long jobs of minutes wait in a simulated fleet at 70 % load, beside an ideal queue with the same jobs.
  *
- *     deno task bench long-jobs           # 8 and 32 workers, with 64 and 1,024 shards
+ *     deno task bench long-jobs           # 8 and 32 workers, with 64 and 1,024 shards, and with a queue
  *     deno task bench long-jobs 8 256     # 8 workers with 256 shards
+ *     deno task bench long-jobs 8 queue   # 8 workers with a queue, and 64 shards
  *
  * @module
  */
@@ -51,10 +52,11 @@ function idealWaits(jobs: readonly Job[], workers: number): number[] {
   });
 }
 
-/** The waits on workers that each run one job at a time. */
-async function simulatedWaits(jobs: readonly Job[], workers: number, shards: number): Promise<number[]> {
+/** The waits on workers that each run one job at a time. `setup` is `"queue"`, or a number of shards. */
+async function simulatedWaits(jobs: readonly Job[], workers: number, setup: string): Promise<number[]> {
   const sim = new Simulation({ seed: 1 });
-  const store = new MemoryStore({ forgets: false, shards });
+  const hasQueue = setup === "queue";
+  const store = new MemoryStore({ forgets: false, shards: hasQueue ? 64 : Number(setup) });
   const startedAt = new Map<string, number>();
   const startWorker = (host: string): Promise<Entities> =>
     sim.start(host, async (process) => {
@@ -67,7 +69,7 @@ async function simulatedWaits(jobs: readonly Job[], workers: number, shards: num
         step("transcode", () => {
           startedAt.set(key, sim.now);
           return new Promise<void>((resolve) => clock.schedule(durationMs, resolve));
-        }), { maxSteps: 1 });
+        }), { maxSteps: 1, ...hasQueue && { queue: {} } });
       return entities;
     });
 
@@ -90,16 +92,17 @@ function print(name: string, waits: readonly number[]): void {
   console.log(`${name.padEnd(26)} mean wait ${mean} min, longest ${longest} min, ${late} % wait over a minute`);
 }
 
-const [onlyWorkers, onlyShards] = Deno.args.map(Number);
-if (!Deno.args.every((arg) => /^[1-9]\d*$/.test(arg))) {
-  console.error("Usage: deno task bench long-jobs [WORKERS] [SHARDS]");
+const [onlyWorkers, onlySetup] = Deno.args;
+if (!/^([1-9]\d*( [1-9]\d*| queue)?)?$/.test(Deno.args.join(" "))) {
+  console.error("Usage: deno task bench long-jobs [WORKERS] [SHARDS | queue]");
   Deno.exit(2);
 }
 setLogger(({ code, message }) => code === "few-shards" || console.error(message));
-for (const workers of onlyWorkers === undefined ? [8, 32] : [onlyWorkers]) {
+for (const workers of onlyWorkers === undefined ? [8, 32] : [Number(onlyWorkers)]) {
   const jobs = jobsFor(workers);
   print(`${workers} workers, ideal queue`, idealWaits(jobs, workers));
-  for (const shards of onlyShards === undefined ? [64, 1_024] : [onlyShards]) {
-    print(`${workers} workers, ${shards} shards`, await simulatedWaits(jobs, workers, shards));
+  for (const setup of onlySetup === undefined ? ["queue", "64", "1024"] : [onlySetup]) {
+    const name = setup === "queue" ? "a queue" : `${setup} shards`;
+    print(`${workers} workers, ${name}`, await simulatedWaits(jobs, workers, setup));
   }
 }

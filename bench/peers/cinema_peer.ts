@@ -4,38 +4,21 @@
  * @module
  */
 
-import { Actor, ActorSystem, type Addr, type Message, SupervisorStrategy } from "../../mod.ts";
+import { ActorSystem, ask, MethodActor, SupervisorStrategy, tell } from "../../mod.ts";
 import type { Gauge } from "./gauge.ts";
 import { type Cast, type Peer, type Stage, sum } from "./peer.ts";
 
 /** As it is without options: a mailbox of 256 messages, deadlines, fairness. */
 export const peer: Peer = {
   name: "Cinema",
-  use: "each doSend awaited",
+  use: "ask() and tell(), each awaited",
   open: () => Promise.resolve(new CinemaStage()),
 };
 
-interface Tick extends Message {
-  readonly type: "tick";
-  readonly n: number;
-}
-
-interface Count extends Message<number> {
-  readonly type: "count";
-}
-
-interface Crash extends Message {
-  readonly type: "crash";
-}
-
-interface Hold extends Message {
-  readonly type: "hold";
-}
-
-class Counter extends Actor<Tick | Count> {
+class Counter extends MethodActor {
   #handled = 0;
 
-  tick(_: Tick): void {
+  tick(_: { n: number }): void {
     this.#handled++;
   }
 
@@ -45,7 +28,7 @@ class Counter extends Actor<Tick | Count> {
 }
 
 /** Fails when it is told to. */
-class Fragile extends Actor<Crash | Count> {
+class Fragile extends MethodActor {
   #handled = 0;
 
   crash(): void {
@@ -58,7 +41,7 @@ class Fragile extends Actor<Crash | Count> {
 }
 
 /** Does not finish before the gauge lets it. */
-class Holder extends Actor<Hold> {
+class Holder extends MethodActor {
   readonly #gauge: Gauge;
 
   constructor(gauge: Gauge) {
@@ -74,24 +57,24 @@ class Holder extends Actor<Hold> {
 class CinemaStage implements Stage {
   // The other libraries log no failures either.
   readonly #system = new ActorSystem({ onUnobservedFailure: () => {} });
-  readonly #addr: Addr<Tick | Count> = this.#system.spawn(() => new Counter());
+  readonly #addr = this.#system.spawn(() => new Counter());
 
   async tell(count: number): Promise<number> {
     const last = count - 1;
-    for (let n = 0; n < last; n++) await this.#addr.doSend({ type: "tick", n });
-    return await this.#addr.send({ type: "count" });
+    for (let n = 0; n < last; n++) await tell(this.#addr).tick({ n });
+    return await ask(this.#addr).count();
   }
 
   async askInTurn(count: number): Promise<number> {
     let handled = 0;
-    for (let n = 0; n < count; n++) handled = await this.#addr.send({ type: "count" });
+    for (let n = 0; n < count; n++) handled = await ask(this.#addr).count();
     return handled;
   }
 
   async askAtOnce(count: number, atATime: number): Promise<number> {
     let handled = 0;
     for (let n = 0; n < count; n += atATime) {
-      const answers = Array.from({ length: atATime }, () => this.#addr.send({ type: "count" }));
+      const answers = Array.from({ length: atATime }, () => ask(this.#addr).count());
       handled = (await Promise.all(answers)).at(-1)!;
     }
     return handled;
@@ -100,7 +83,7 @@ class CinemaStage implements Stage {
   spawn(count: number): Promise<Cast> {
     const addrs = Array.from({ length: count }, () => this.#system.spawn(() => new Counter()));
     return Promise.resolve({
-      askEach: async () => sum(await Promise.all(addrs.map((addr) => addr.send({ type: "count" })))),
+      askEach: async () => sum(await Promise.all(addrs.map((addr) => ask(addr).count()))),
       stop: async () => {
         await Promise.all(addrs.map((addr) => this.#system.stop(addr)));
       },
@@ -112,8 +95,8 @@ class CinemaStage implements Stage {
     const addr = this.#system.spawn(() => new Fragile(), { strategy });
     let answers = 0;
     for (let n = 0; n < count; n++) {
-      await addr.doSend({ type: "crash" });
-      answers += await addr.send({ type: "count" });
+      await tell(addr).crash();
+      answers += await ask(addr).count();
       lap();
     }
     await this.#system.stop(addr);
@@ -122,7 +105,7 @@ class CinemaStage implements Stage {
 
   flood(count: number, gauge: Gauge): void {
     const addr = this.#system.spawn(() => new Holder(gauge));
-    const sent = Array.from({ length: count }, () => addr.doSend({ type: "hold" }).then(gauge.accept));
+    const sent = Array.from({ length: count }, () => tell(addr).hold().then(gauge.accept));
     Promise.all(sent).catch((error) => console.error("The flood has failed", error));
   }
 

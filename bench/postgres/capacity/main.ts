@@ -30,8 +30,10 @@ function print(what: string, { serverMs, replicasMs, busiestMs, logBytes, statem
 async function measureWork(): Promise<void> {
   await using deployment = await Deployment.start();
   await deployment.growTo(1);
-  for (const load of Object.keys(LOADS) as LoadName[]) {
-    await deployment.run(busy(load, COUNT / 2));
+  const loads = Object.keys(LOADS) as LoadName[];
+  // The loads share most of their code, so a later one would otherwise gain from the warm-up of the earlier ones.
+  for (const load of loads) await deployment.run(busy(load));
+  for (const load of loads) {
     print(load, await deployment.run(busy(load)));
     print("  one at a time", await deployment.run({ load, count: COUNT / 20, callers: 1 }));
   }
