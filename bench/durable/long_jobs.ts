@@ -97,7 +97,8 @@ if (!/^([1-9]\d*( [1-9]\d*| queue)?)?$/.test(Deno.args.join(" "))) {
   console.error("Usage: deno task bench long-jobs [WORKERS] [SHARDS | queue]");
   Deno.exit(2);
 }
-setLogger(({ code, message }) => code === "few-shards" || console.error(message));
+// Long steps and their waits are the point here, so the warnings of both are expected.
+setLogger(({ code, message }) => code === "few-shards" || code === "entities.warning" || console.error(message));
 for (const workers of onlyWorkers === undefined ? [8, 32] : [Number(onlyWorkers)]) {
   const jobs = jobsFor(workers);
   print(`${workers} workers, ideal queue`, idealWaits(jobs, workers));
