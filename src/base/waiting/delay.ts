@@ -47,9 +47,15 @@ export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<v
   return delay.over;
 }
 
-/** Waits until a promise has settled, but for `ms` ms at most. */
-export async function waitAtMost(clock: Clock, ms: number, promise: Promise<unknown>): Promise<void> {
+/** Waits until a promise has settled or `signal` aborts, but for `ms` ms at most. */
+export async function waitAtMost(
+  clock: Clock,
+  ms: number,
+  promise: Promise<unknown>,
+  signal?: AbortSignal,
+): Promise<void> {
   const delay = new Delay(clock, ms);
+  if (signal) delay.over.then(onAbort(signal, delay.end));
   promise.then(delay.end, delay.end);
   await delay.over;
 }

@@ -155,7 +155,7 @@ export class ShardLoans {
     if (!loads().values().some((load) => load.waitingSteps > 0 && load.waitedMs >= FEW_SHARDS_WARNING.waitMs)) return;
     const text = `A job of "${kind}" has waited a minute, and cannot go to another worker, because a long job of its ` +
       `shard is running. With ${workers} workers on ${shards} shards, that is common. If workers are idle meanwhile, ` +
-      "run this kind in a store with more shards; see the guide's page on a fleet of workers";
+      "give this kind a queue, or run it in a store with more shards";
     warnOnce("few-shards", kind, text);
   }
 

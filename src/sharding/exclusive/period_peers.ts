@@ -73,6 +73,10 @@ export class PeriodPeers {
     return this.#closed.signal.aborted;
   }
 
+  get closed(): AbortSignal {
+    return this.#closed.signal;
+  }
+
   /** The other members that have neither left nor been declared down. */
   get liveMembers(): readonly string[] {
     return this.#options.peers.terms?.living() ?? [];

@@ -1,7 +1,5 @@
 import { ask, type ContextOf, MessageError, MethodActor, Rejection, tell } from "@cinema/cinema";
 import { type Entities, entity } from "@cinema/cinema/durable";
-import { STUCK_MS } from "../../../../src/keyed/actors/stuck_waits.ts";
-import { PERIOD_POLL_MS } from "../../../../src/sharding/limits.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import { FAULTS } from "../world/faults.ts";
 import { Fleet, FLEET_LAWS } from "../world/fleet.ts";
@@ -77,15 +75,6 @@ class Scene implements Workload {
       return call;
     };
     entities.hostInMemory(TALLIES, (_key, _state?: number) => new Tally(record), { handover: () => 1, capacity: 4 });
-  }
-
-  /** A handover polls for the next owner, and has a timer that logs a long wait. Both end with the next poll. */
-  excusesLeftovers({ leftovers }: Run): boolean {
-    const timers = [PERIOD_POLL_MS, STUCK_MS].map((ms) => `a timer of ${ms} ms`);
-    const hasTimedOut = this.#history.logged.some(({ code }) => code === "close-gave-up");
-    const isExcused = hasTimedOut && leftovers.includes(timers[0]!) && leftovers.every((left) => timers.includes(left));
-    if (isExcused) this.#history.excuse("a close times out during a handover");
-    return isExcused;
   }
 
   async #call(run: Run, call: Call): Promise<void> {

@@ -17,7 +17,6 @@ export const LAWS = {
 } as const;
 
 export const EXCUSES = {
-  "a close times out during a handover": "times out during a `handover`",
   "the first reply was too long to keep": "If the first result is lost",
 } as const;
 

@@ -251,7 +251,7 @@ export class Fleet {
     const { name, stage, leftovers } = run;
     if (stage !== "done") return this.history.violate("a shutdown ends", `${name} is stuck in ${stage}`, name);
     this.history.cover("a shutdown ends", "a shutdown leaves nothing");
-    if (leftovers.length === 0 || this.#workload.excusesLeftovers?.(run)) return;
+    if (leftovers.length === 0) return;
     this.history.violate("a shutdown leaves nothing", `${name} has left ${leftovers}`, name);
   }
 }

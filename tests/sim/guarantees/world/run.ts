@@ -25,8 +25,6 @@ export interface Workload {
   connected?(client: RemoteClient, run: Run): void;
   /** The first stage of a shutdown. */
   closing?(run: Run): unknown;
-  /** Whether a known limit explains what a process still holds after its shutdown. */
-  excusesLeftovers?(run: Run): boolean;
   /** Called several times a second while faults happen and heal. If it throws, the history ends. */
   look?(): void;
 }
