@@ -3,6 +3,7 @@
  * @module
  */
 
+import { OutageLog } from "../../actor/runtime/reporting/outage_log.ts";
 import { CinemaError } from "../../base/cinema_error.ts";
 import { isRejection } from "../../values/rejection.ts";
 import { Events } from "../../actor/events.ts";
@@ -57,7 +58,8 @@ export class EventReporter {
     const { reports } = runtimeOf(this.#system);
     if (event.kind === "step-repeated") reports.log(repeatedStepRecord(event), event.workflow);
     if (event.kind === "store-silent" || event.kind === "store-answers") {
-      reports.outages?.setResponding(this.storeName(), event.kind === "store-answers");
+      reports.outages ??= new OutageLog(this.#system.clock);
+      reports.outages.setResponding(this.storeName(), event.kind === "store-answers");
     }
     const failure = failureOf(event, this.workflowFailureOf);
     if (failure === undefined) return;

@@ -7,7 +7,6 @@ import type { Clock } from "../../../base/clock.ts";
 import { LOGGED_GROUPS_MAX, LOGGED_REPEATS_MS } from "../../../base/limits.ts";
 import { writeLog } from "../../../base/log.ts";
 import type { LogCode, LogRecord } from "../../../base/log_record.ts";
-import { OutageLog } from "./outage_log.ts";
 
 /** Different texts from one origin that get a line each. Further ones probably differ only by a key or a number. */
 const VARIANTS_MAX = 3;
@@ -34,8 +33,6 @@ export interface Occurrence {
   readonly describe: () => { readonly record: LogRecord; readonly details?: string };
   /** How many lost messages the record reports. Its group then counts messages instead of records. */
   readonly lost?: number | undefined;
-  /** The name of the store whose outage begins with this record. The log also shows the end of that outage. */
-  readonly outageOf?: string | undefined;
 }
 
 /** One incident: the records of one origin, up to a silence. */
@@ -62,19 +59,16 @@ interface Group {
  * timer, which would keep a process alive, or count as a leak in a test.
  */
 export class Repeats {
-  readonly outages: OutageLog;
   readonly #clock: Clock;
   readonly #groups: Map<string, Group> = new Map();
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.outages = new OutageLog(clock);
   }
 
   /** Logs or counts a record. */
   add(occurrence: Occurrence): void {
-    const { code, place, variant, describe, lost, outageOf } = occurrence;
-    if (outageOf !== undefined) return this.outages.add(outageOf, occurrence);
+    const { code, place, variant, describe, lost } = occurrence;
     const now = this.#clock.now();
     const wanted = `${code} ${place}`;
     // Codes never share a group, because a logger may filter one of them out.
@@ -103,7 +97,6 @@ export class Repeats {
   /** Logs the counts of repeats that have not been logged yet. */
   flush(): void {
     for (const group of this.#groups.values()) this.#sumUp(group);
-    this.outages.flushAll();
   }
 
   /** Begins a group. If its trouble has returned, it does not repeat the variants and the sizes that the log has. */
