@@ -4,7 +4,7 @@
  */
 
 import { Rejection } from "../../values/rejection.ts";
-import { classesStoodInFor, standInFor } from "../../base/platform/brand.ts";
+import { classesStoodInFor, standInFor } from "../../base/platform/stand_in.ts";
 import { registeredName, registeredPrototype, typeOfValue } from "../../values/classes.ts";
 import { asJson } from "../../values/fallbacks.ts";
 import { trimmingRequests } from "../../values/trimmed_errors.ts";
