@@ -7,6 +7,7 @@
 import { brand } from "../base/platform/brand.ts";
 import { checkDelay, checkNumber, shown } from "../base/options/check_number.ts";
 import { refuseUnknown } from "../base/options/check_options.ts";
+import { DECIDE, type Decide, type Directive, resumeIfStarted, STOP } from "./directive.ts";
 
 /**
  * Options for {@linkcode SupervisorStrategy.restart}.
@@ -97,36 +98,6 @@ export interface RestartOptions {
  */
 export type ChildrenPolicy = "one-for-one" | "one-for-all" | "rest-for-one";
 
-/** The facts about a failure that a strategy needs. */
-export interface Failure {
-  /** Whether the actor was running: a factory or a `started` hook that failed left nothing to resume. */
-  readonly hasStarted: boolean;
-  /** The time in milliseconds. */
-  readonly now: number;
-}
-
-/** A strategy's decision about a failure. */
-export type Directive =
-  | { readonly kind: "stop"; readonly reason: "failed" | "restart-limit"; readonly escalates?: true }
-  | { readonly kind: "restart"; readonly backoffMs: number }
-  | { readonly kind: "escalate" }
-  | { readonly kind: "resume" };
-
-/** The times of the restarts that still count. Belongs to one actor, which passes it with each failure. */
-export type RestartHistory = number[];
-
-/** Decides about a failure; records a restart in `history`. Throws what a `backoff` function throws. */
-export function decide(strategy: SupervisorStrategy, failure: Failure, history: RestartHistory): Directive {
-  return (strategy as unknown as { readonly [DECIDE]: Decide })[DECIDE](failure, history);
-}
-
-/** What a strategy does about a failure. */
-type Decide = (failure: Failure, history: RestartHistory) => Directive;
-
-/** The key of a strategy's `Decide`. Not a private field: the strategy may come from another copy of this library. */
-const DECIDE: unique symbol = Symbol.for("@cinema/cinema SupervisorStrategy.decide");
-
-const STOP: Directive = { kind: "stop", reason: "failed" };
 const STOP_AT_LIMIT: Directive = { kind: "stop", reason: "restart-limit" };
 const ESCALATE_AT_LIMIT: Directive = { kind: "stop", reason: "restart-limit", escalates: true };
 
@@ -171,9 +142,7 @@ export class SupervisorStrategy {
    * The actor keeps its state and takes its next message or stream item. After a failed factory or `started` there is
    * no state to keep, so the actor ends with reason `"failed"`.
    */
-  static readonly resume: SupervisorStrategy = new SupervisorStrategy(({ hasStarted }) =>
-    hasStarted ? { kind: "resume" } : STOP
-  );
+  static readonly resume: SupervisorStrategy = new SupervisorStrategy(resumeIfStarted);
 
   /**
    * A marker for the compiler, never present at run time. It stops other objects from being accepted as a strategy.

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import * as fc from "fast-check";
 import { Actor, type Addr, type ChildrenPolicy, type Context, type Message, SupervisorStrategy } from "../../mod.ts";
-import { decide, type Directive, type RestartHistory } from "../../src/actor/supervision.ts";
+import { decide, type Directive, type RestartHistory } from "../../src/actor/directive.ts";
 import { VirtualSystem } from "../support/virtual.ts";
 import { asyncProperty, type Property, property } from "./property.ts";
 

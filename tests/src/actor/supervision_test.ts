@@ -1,5 +1,6 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { decide, type Directive, type RestartHistory, SupervisorStrategy } from "../../../src/actor/supervision.ts";
+import { decide, type Directive, type RestartHistory } from "../../../src/actor/directive.ts";
+import { SupervisorStrategy } from "../../../src/actor/supervision.ts";
 import { test } from "../../support/pure.ts";
 
 /** Fails at each of `times` in turn, and says what is decided each time. */

@@ -7,7 +7,7 @@ import type { Factory } from "../../actor.ts";
 import { checkMailboxOptions } from "../../mailbox_options.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions, StopOrder } from "../../options.ts";
-import { SupervisorStrategy } from "../../supervision.ts";
+import { isStrategy } from "../../directive.ts";
 import { Cell, DEFAULT_OPTIONS } from "./cell.ts";
 import { checkNumber } from "../../../base/options/check_number.ts";
 import { refuseUnknown } from "../../../base/options/check_options.ts";
@@ -43,7 +43,7 @@ export function spawnCell(
 /** Refuses a positional strategy or capacity (as in Cinema for Rust) or name. */
 function refusePositional(given: unknown): void {
   let name: string;
-  if (given instanceof SupervisorStrategy) name = "strategy";
+  if (isStrategy(given)) name = "strategy";
   else if (typeof given === "number") name = "capacity";
   else if (typeof given === "string") name = "name";
   else return;
@@ -54,7 +54,7 @@ function refusePositional(given: unknown): void {
 export function checkSpawnOptions(options: SpawnOptions<never>): void {
   checkMailboxOptions(options);
   const { strategy, children, stopOrder, stopTimeout, handlerTimeout, idleTimeout } = options;
-  if (strategy !== undefined && !(strategy instanceof SupervisorStrategy)) {
+  if (strategy !== undefined && !isStrategy(strategy)) {
     throw new TypeError("Cannot spawn: strategy must be a SupervisorStrategy, such as SupervisorStrategy.resume");
   }
   if (children !== undefined && !["one-for-one", "one-for-all", "rest-for-one"].includes(children)) {
