@@ -8,6 +8,7 @@ import {
   type Message,
   SupervisorStrategy,
 } from "../../../../../mod.ts";
+import { listenForRejections } from "../../../../../src/actor/runtime/reporting/rejections.ts";
 import { needs } from "../../../../support/permissions.ts";
 import { runProgram } from "../../../../support/program.ts";
 import { recordEvents } from "../../../../support/record.ts";
@@ -57,6 +58,8 @@ class Unhandled implements Disposable {
     this.reasons.push(event.reason);
   };
   constructor() {
+    // Cinema must listen first, as in a program that has created a system. Otherwise it cannot withhold a rejection.
+    listenForRejections();
     addEventListener("unhandledrejection", this.#listen);
   }
   [Symbol.dispose](): void {
