@@ -1,6 +1,6 @@
 // An actor by key finishes its work before it moves or closes. In virtual time.
 
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { ActorSystem, ask, type ContextOf, LateReply, MethodActor, SupervisorStrategy, tell } from "../../../../mod.ts";
 import { Entities, entity } from "../../../../src/durable/mod.ts";
 import { LEASE_MS } from "../../../../src/keyed/limits.ts";
@@ -148,4 +148,41 @@ testWithoutStore("an actor that fails while it finishes its work does not restar
   await fleet.start("next", {});
   await fleet.stop(old);
   assertEquals(fleet.lives.map(({ stopReason }) => stopReason), ["failed"]);
+});
+
+/** How long a promise takes to settle, in virtual time. */
+async function durationOf({ sim }: Fleet, promise: Promise<unknown>): Promise<number> {
+  const startedAt = sim.now;
+  return await sim.run(promise.then(() => sim.now), 300_000) - startedAt;
+}
+
+testWithoutStore("the last host gives up endless work after half of its close timeout", async (fleet) => {
+  const old = await startOld(fleet);
+  await fleet.sim.run(ask(cartOf(old)).pipe({ ms: 3_600_000 }));
+  assertLessOrEqual(await durationOf(fleet, old.entities.close({ timeout: 8_000 })), 4_100);
+});
+
+testWithoutStore("a second close ends the wait for endless work before its own timeout", async (fleet) => {
+  const old = await startOld(fleet);
+  await fleet.sim.run(ask(cartOf(old)).pipe({ ms: 3_600_000 }));
+  old.entities.close({ timeout: 120_000 });
+  await fleet.sim.advance(1_000);
+  assertLessOrEqual(await durationOf(fleet, old.entities.close({ timeout: 8_000 })), 7_100);
+});
+
+testWithoutStore("the last host waits for work beyond the stopTimeout, which limits only a move", async (fleet) => {
+  const old = await startOld(fleet, 1_000);
+  const quote = ask(cartOf(old)).quote({ ms: 3_000 }).catch(String);
+  await fleet.sim.advance(100);
+  await fleet.stop(old);
+  assertEquals(await quote, "late");
+});
+
+testWithoutStore("a move does not wait for the backoff of an actor that has a backlog", async (fleet) => {
+  const old = await fleet.start("old", { strategy: SupervisorStrategy.restart(10, 60_000, { backoff: 30_000 }) });
+  const list = tell(old.entities.at(Lists, "a"));
+  await fleet.sim.run(list.fail().then(() => list.add({ item: "x" })));
+  await fleet.start("next", {});
+  assertLessOrEqual(await durationOf(fleet, old.entities.close({ timeout: 120_000 })), 2_000);
+  assertEquals(fleet.lives.flatMap(({ items }) => items), ["x"]);
 });
