@@ -136,7 +136,7 @@ export interface JobStore {
   /** Up to `limit` jobs in each of the states, from any groups. */
   jobsInStates(kind: string, states: readonly JobState[], limit: number): JobRead;
   /** The first waiting job that names each of the `ids` in `field`. */
-  borrowers(kind: string, field: LenderField, ids: readonly string[]): JobRead;
+  sharers(kind: string, field: LenderField, ids: readonly string[]): JobRead;
   /** The next `limit` distinct pairs of priority and group that have a job in `state`. */
   jobHeads(kind: string, state: JobState, after: JobHead, limit: number): Promise<readonly JobHead[]>;
   /** Those of the kinds that have a job in any of the states. */

@@ -94,7 +94,7 @@ export interface SharedShard extends ShardStore {
    * allow it. Otherwise returns the current owner. Each claim raises the epoch by exactly one. The option `handover`
    * relies on that to tell whether a state comes from the previous owner.
    */
-  take(node: string, terms?: TakeConditions): Promise<TakeResult>;
+  take(node: string, conditions?: TakeConditions): Promise<TakeResult>;
   /** Advances a projection's cursor, never backwards. A given `claim` must be valid, at its position or later. */
   moveCursor(projection: string, id: number, claim?: Claim): Promise<void>;
   /** Releases the shard, unless another node has taken it. The epoch stays. */

@@ -92,7 +92,7 @@ export function withTagsRestored(store: ShardStore): ShardStore {
     jobsOfGroups: (...args) => store.jobsOfGroups(...args),
     readyJobsAbove: (...args) => store.readyJobsAbove(...args),
     jobsInStates: (...args) => store.jobsInStates(...args),
-    borrowers: (...args) => store.borrowers(...args),
+    sharers: (...args) => store.sharers(...args),
     jobHeads: (...args) => store.jobHeads(...args),
     kindsWithJobs: (...args) => store.kindsWithJobs(...args),
     jobAt: (...args) => store.jobAt(...args),

@@ -7,7 +7,7 @@ export type End = "client" | "server";
 export type Middle = (bytes: Uint8Array, from: End) => readonly Uint8Array[];
 
 /** The buffer for one direction of a pipe. */
-class Lane {
+class Direction {
   #chunks: Uint8Array[] = [];
   #isEnded = false;
   #reader: PromiseWithResolvers<void> | undefined;
@@ -39,11 +39,11 @@ export class PipeEnd implements Connection {
   readonly remote: Address = { hostname: "pipe", port: 1 };
   /** Whether this end was closed. */
   isClosed = false;
-  readonly #incoming: Lane;
-  readonly #outgoing: Lane;
+  readonly #incoming: Direction;
+  readonly #outgoing: Direction;
   readonly #middle: (bytes: Uint8Array) => readonly Uint8Array[];
 
-  constructor(incoming: Lane, outgoing: Lane, middle: (bytes: Uint8Array) => readonly Uint8Array[]) {
+  constructor(incoming: Direction, outgoing: Direction, middle: (bytes: Uint8Array) => readonly Uint8Array[]) {
     this.#incoming = incoming;
     this.#outgoing = outgoing;
     this.#middle = middle;
@@ -69,7 +69,7 @@ export class PipeEnd implements Connection {
 
 /** Creates both ends of an in-memory connection. `middle` can alter the traffic. */
 export function pipe(middle: Middle = (bytes) => [bytes]): Record<End, PipeEnd> {
-  const [up, down] = [new Lane(), new Lane()];
+  const [up, down] = [new Direction(), new Direction()];
   return {
     client: new PipeEnd(down, up, (bytes) => middle(bytes, "client")),
     server: new PipeEnd(up, down, (bytes) => middle(bytes, "server")),

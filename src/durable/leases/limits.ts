@@ -73,7 +73,7 @@ export const LOAN_POLL_MS = 50;
  *
  * If the worker has had no free permit for the duration of `commits` commits, the wait counts from when it became full.
  * That duration is about five moves, so with a distant store, a job is not moved when it could soon run where it is.
- * Only the duration of the lender's commits is measured.
+ * Only the duration of the lending node's commits is measured.
  */
 export const LOAN_WAIT = { minMs: 200, perWorkflowMs: 5, commits: 40 } as const;
 
@@ -89,5 +89,5 @@ export const LOAN_OFFERS_MAX = 4;
 /** The delay before an unanswered offer of work is sent to a node again, since messages can be lost. */
 export const LOAN_OFFER_RESEND_MS = 30_000;
 
-/** How long a borrower reserves its free permits for the lender's reply, and then for the borrowed steps. */
+/** How long a borrower reserves its free permits for the reply to its request, and then for the borrowed steps. */
 export const LOAN_ARRIVAL_MS = 1_000;

@@ -4,8 +4,8 @@
  * 1. A node with overdue steps (see `loan_rule.ts`) sends an _offer_ to the nodes with the same code version.
  * 2. Each receiver keeps the offer until it has a free permit, so a fully busy cluster exchanges no more messages. A
  *    node whose steps keep failing counts as busy for a while.
- * 3. If the receiver can reach the store, it requests a loan from one lender at a time, which consumes the offer.
- * 4. The lender moves shards in which no work has started. This is the ordinary move, fenced by the store.
+ * 3. If the receiver can reach the store, it requests a loan from one node at a time, which consumes the offer.
+ * 4. That node moves shards in which no work has started. This is the ordinary move, fenced by the store.
  * 5. The placement is unchanged, so the balancer moves a borrowed shard back once it has no work.
  *
  * Loans of shards are not stored. If a message is lost or a node dies, the shard's assigned node claims it.
@@ -56,7 +56,7 @@ export class ShardLoans {
   /** For each node with an outstanding offer of work from this node, the time at which the offer was sent. */
   readonly #offeredAt: Map<string, number> = new Map();
   /** The nodes that have offered work to this node, oldest offer first. */
-  readonly #lenders: Set<string> = new Set();
+  readonly #offeringNodes: Set<string> = new Set();
   /**
    * The borrowed work that is still on its way. This node borrows no more until `permits.requests` has reached
    * `requests`, which shows that the steps have arrived, or until the time `until`.
@@ -81,14 +81,14 @@ export class ShardLoans {
     permits.shareWith(nodes.size === 0 ? undefined : () => this.#stepWaits());
     if (permits.waiting > 0 || nodes.size === 0) jobs?.expectJob();
     if (nodes.size === 0) this.#timer = void this.#timer?.cancel();
-    else if (permits.waiting > 0 || this.#lenders.size > 0) this.#schedulePoll();
+    else if (permits.waiting > 0 || this.#offeringNodes.size > 0) this.#schedulePoll();
   }
 
   /** Handles another node's message. After a request for work, resolves to the number of waiting steps lent. */
   async receive({ from, room: capacity, jobs: wanted }: LoanMessage): Promise<unknown> {
     const { permits, partners, loads, lend, jobs } = this.#options;
     if (wanted !== undefined) return await jobs?.receive(wanted);
-    if (capacity === undefined) this.#lenders.add(from);
+    if (capacity === undefined) this.#offeringNodes.add(from);
     else this.#offeredAt.delete(from);
     if (!partners().includes(from)) return 0;
     if (capacity === undefined) this.#pollForNewWork();
@@ -128,8 +128,8 @@ export class ShardLoans {
     const partners = this.#options.partners();
     const withoutOffer = this.#options.permits.waiting > 0 ? partners.filter((node) => !this.#offeredAt.has(node)) : [];
     if (withoutOffer.length > 0) this.#offerWork(withoutOffer.slice(0, LOAN_OFFERS_MAX));
-    this.#borrow(Math.min(this.#previousCapacity, this.#capacity)).catch(ignore("The lender offers again"));
-    if (withoutOffer.length > 0 || this.#lenders.size > 0) this.#schedulePoll();
+    this.#borrow(Math.min(this.#previousCapacity, this.#capacity)).catch(ignore("The node offers again"));
+    if (withoutOffer.length > 0 || this.#offeringNodes.size > 0) this.#schedulePoll();
   }
 
   #offerWork(nodes: readonly string[]): void {
@@ -168,17 +168,17 @@ export class ShardLoans {
     return loads().values().some(({ isLoading }) => isLoading) ? 0 : permits.room;
   }
 
-  /** Asks each lender in turn until one lends work. If one does not respond, a later poll tries the next. */
+  /** Asks each offering node in turn until one lends work. If one does not respond, a later poll tries the next. */
   async #borrow(capacity: number): Promise<void> {
     const { kind, clock, peers, permits, partners, probeStore } = this.#options;
     const mayBorrow = () => Math.min(capacity, this.#capacity) > 0 && partners().length > 0;
-    if (this.#lenders.size === 0 || this.#isProbingStore || !mayBorrow()) return;
+    if (this.#offeringNodes.size === 0 || this.#isProbingStore || !mayBorrow()) return;
     // Probe the store first: a node that is cut off from it looks idle, and heartbeats take seconds to show that.
     this.#isProbingStore = true;
     await probeStore().finally(() => this.#isProbingStore = false);
-    for (const node of this.#lenders) {
+    for (const node of this.#offeringNodes) {
       if (!mayBorrow()) return;
-      this.#lenders.delete(node);
+      this.#offeringNodes.delete(node);
       const { requests } = permits;
       const expectedWork = this.#expectedWork = { until: clock.now() + LOAN_ARRIVAL_MS, requests: Infinity };
       const options = { timeout: LEASE_MS, about: { target: node, messageType: "loan" } };

@@ -5,7 +5,7 @@
 
 import type { Clock } from "../../base/clock.ts";
 import { Delay, waitAtMost } from "../../base/waiting/delay.ts";
-import type { TermReply } from "../../actor/peers.ts";
+import type { PeriodReply } from "../../actor/peers.ts";
 import { STUCK_MS } from "../../keyed/actors/stuck_waits.ts";
 import { PERIOD_POLL_MS } from "../limits.ts";
 import type { ExclusiveOptions } from "./exclusive_options.ts";
@@ -66,7 +66,7 @@ export class PeriodPeers {
     this.#kind = kind;
     const drainedAt = options.context.clock.now() + DRAIN_MAX_MS;
     this.#olderNodes = { ids: new Set(options.ownership.lease?.liveNodes), drainedAt };
-    options.peers.terms?.topics.set(this.#topic, respond);
+    options.peers.periods?.topics.set(this.#topic, respond);
   }
 
   get isClosed(): boolean {
@@ -75,7 +75,7 @@ export class PeriodPeers {
 
   /** The other members that have neither left nor been declared down. */
   get liveMembers(): readonly string[] {
-    return this.#options.peers.terms?.living() ?? [];
+    return this.#options.peers.periods?.living() ?? [];
   }
 
   /** The members that have hosted the kind. Undefined until a poll is complete, because some may be missing. */
@@ -90,7 +90,7 @@ export class PeriodPeers {
 
   /** The node's clock, because a test may never advance that of its actors. */
   get #clock(): Clock {
-    return this.#options.peers.terms?.clock() ?? this.#options.context.clock;
+    return this.#options.peers.periods?.clock() ?? this.#options.context.clock;
   }
 
   /**
@@ -159,7 +159,7 @@ export class PeriodPeers {
   close(): void {
     this.#closed.abort();
     this.#sharedRetryDelay?.end();
-    this.#options.peers.terms?.topics.delete(this.#topic);
+    this.#options.peers.periods?.topics.delete(this.#topic);
   }
 
   async #askAll(audience: Audience): Promise<OwnershipPoll> {
@@ -200,9 +200,9 @@ export class PeriodPeers {
   async #collectHoldings(
     nodes: readonly string[],
     audience: Audience,
-  ): Promise<Map<string, TermReply<OwnedShards> | undefined>> {
+  ): Promise<Map<string, PeriodReply<OwnedShards> | undefined>> {
     const { peers } = this.#options;
-    const replies = new Map<string, TermReply<OwnedShards> | undefined>();
+    const replies = new Map<string, PeriodReply<OwnedShards> | undefined>();
     let nextReply = Promise.withResolvers<void>();
     for (const node of nodes) {
       this.#ask(node, { about: "holdings" }).then((reply) => {
@@ -216,7 +216,7 @@ export class PeriodPeers {
     }
     for (;;) {
       for (const node of peers.hosts(this.#kind).keys()) this.#pastHosts.add(node);
-      for (const node of peers.terms?.askersOf(this.#topic) ?? []) this.#pastHosts.add(node);
+      for (const node of peers.periods?.askersOf(this.#topic) ?? []) this.#pastHosts.add(node);
       const waitMs = Math.max(0, ...nodes.map((node) => replies.has(node) ? 0 : this.#patienceMs(node, audience)));
       if (waitMs === 0) return replies;
       nextReply = Promise.withResolvers();
@@ -240,15 +240,15 @@ export class PeriodPeers {
     return now - (this.#unansweredSince.get(node) ?? now);
   }
 
-  async #ask<Q extends PeriodRequest>(node: string, request: Q): Promise<TermReply<ResponseTo<Q>> | undefined> {
+  async #ask<Q extends PeriodRequest>(node: string, request: Q): Promise<PeriodReply<ResponseTo<Q>> | undefined> {
     const { peers } = this.#options;
     if (!this.#unansweredSince.has(node)) this.#unansweredSince.set(node, this.#clock.now());
     // The request `"ends"` has no timeout. Its reply carries states, which may queue on a slow connection for any time,
     // and a repeated request would only lengthen that queue. The ask still fails if the connection is lost, or the node
     // is declared down.
     const options = { timeout: request.about === "ends" ? Infinity : REPLY_TIMEOUT_MS, signal: this.#closed.signal };
-    const reply = await peers.terms!.ask(node, this.#topic, request, options);
+    const reply = await peers.periods!.ask(node, this.#topic, request, options);
     if (reply !== undefined) this.#unansweredSince.delete(node);
-    return reply as TermReply<ResponseTo<Q>> | undefined;
+    return reply as PeriodReply<ResponseTo<Q>> | undefined;
   }
 }

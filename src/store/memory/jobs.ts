@@ -57,7 +57,7 @@ export class MemoryJobs {
     return states.flatMap((state) => this.#first(prefixOf(kind, state), limit));
   }
 
-  borrowers(kind: string, field: LenderField, ids: readonly string[]): StoredJob[] {
+  sharers(kind: string, field: LenderField, ids: readonly string[]): StoredJob[] {
     return ids.flatMap((id) => this.#first(prefixOf(kind, field, id), 1));
   }
 

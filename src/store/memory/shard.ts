@@ -286,8 +286,8 @@ export class MemoryShard implements ExclusiveStore {
     return Promise.resolve(this.#jobs.inStates(kind, states, limit));
   }
 
-  borrowers(kind: string, field: LenderField, ids: readonly string[]): JobRead {
-    return Promise.resolve(this.#jobs.borrowers(kind, field, ids));
+  sharers(kind: string, field: LenderField, ids: readonly string[]): JobRead {
+    return Promise.resolve(this.#jobs.sharers(kind, field, ids));
   }
 
   jobHeads(kind: string, state: JobState, after: JobHead, limit: number): Promise<readonly JobHead[]> {

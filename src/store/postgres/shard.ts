@@ -222,7 +222,7 @@ export class PostgresShard implements SharedShard {
     return readJobs(this.#engine, { query: "states", kind, states, limit });
   }
 
-  borrowers(kind: string, field: LenderField, ids: readonly string[]): JobRead {
+  sharers(kind: string, field: LenderField, ids: readonly string[]): JobRead {
     return readJobs(this.#engine, { query: field, kind, names: ids });
   }
 

@@ -306,7 +306,7 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
     return this.#readJobs(["jobsInStates", 0, kind, JSON.stringify(states), limit]);
   }
 
-  borrowers(kind: string, field: LenderField, ids: readonly string[]): JobRead {
+  sharers(kind: string, field: LenderField, ids: readonly string[]): JobRead {
     return this.#readJobs([field, 0, kind, namesOf(ids)]);
   }
 

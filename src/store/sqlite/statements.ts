@@ -58,7 +58,7 @@ function tallyRuns(index: "run" | "tag"): string {
 }
 
 /** Selects the first waiting job of the kind ?1 that has each id of the JSON array ?2 in `column`. */
-function borrowers(column: "lender" | "group_lender"): string {
+function sharers(column: "lender" | "group_lender"): string {
   return `select ${JOB_FIELDS} from json_each(?2) as ids cross join job on serial = (select serial from job
     indexed by job_${column} where ${column} = ids.value and kind = ?1 and state = 'waiting' and ${column} <> ''
     order by priority, place, serial limit 1)`;
@@ -197,8 +197,8 @@ const SQL = {
       and group_name = names.value and priority > ?2 + 0.0 order by priority, place, serial limit ?4 + 0)` as string,
   jobsInStates: `select ${JOB_FIELDS} from json_each(?2) as states cross join job on serial in
     (select serial from job indexed by job_of_group where kind = ?1 and state = states.value limit ?3 + 0)` as string,
-  lender: borrowers("lender") as string,
-  groupLender: borrowers("group_lender") as string,
+  lender: sharers("lender") as string,
+  groupLender: sharers("group_lender") as string,
   jobHeads: `with recursive heads(head_priority, head_group, n) as (select ?3 + 0.0, ?4, 0
       union all select priority, group_name, n + 1 from heads cross join job
       on serial = ${nextHead("head_priority", "head_group")} where n < ?5 + 0)

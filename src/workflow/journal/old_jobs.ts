@@ -26,7 +26,7 @@ import type { JournalTurn } from "./turn.ts";
 const RANKS = 1_024;
 const LAST_TIME = 2 ** 42;
 
-/** Stores the row of a job that lacks one. `caller` may lend its slot to a job that has not begun. */
+/** Stores the row of a job that lacks one. `caller` may share its slot with a job that has not begun. */
 export function adoptJob(turn: JournalTurn, { job: old, caller }: Omit<Adopt, "type"> = {}): void {
   const { history, host } = turn;
   const lacksRow = history.job === undefined && needsOf(history).job;

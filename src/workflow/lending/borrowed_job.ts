@@ -29,7 +29,7 @@ export class LoanOverError extends Error {
 /** Sends the requests of a borrowed job's run to its journal: one at a time, and each with effect only once. */
 export class BorrowedJob {
   readonly loanId: string;
-  /** The repairs that the home has passed on, by their receipts, because it may resend them. */
+  /** The repairs that the job's shard has passed on, by their receipts, because it may resend them. */
   readonly repairs: Map<string, Promise<unknown>> = new Map();
   /** How many requests have no reply yet. */
   pending = 0;
@@ -51,7 +51,7 @@ export class BorrowedJob {
     this.#visitedAt = shard.clock.now();
   }
 
-  /** Whether the home has been silent for so long that it may have stored a cancellation or a pause meanwhile. */
+  /** Whether the job's shard has been silent for so long that it may have stored a cancellation or a pause. */
   get isOutOfTouch(): boolean {
     return this.#shard.clock.now() - this.#visitedAt > LOAN_VISITS.trustedMs;
   }

@@ -83,7 +83,7 @@ export class BorrowedJobs {
     if (isNew) this.#borrow(key, loanId);
     const job = this.#jobs.get(key);
     if (job?.loanId === loanId) {
-      // After a silence, a visit proves nothing: it may have been delayed, or come from a new home that has no news.
+      // After a silence, a visit proves nothing: it may have been delayed, or come from a new owner that has no news.
       const isInterrupted = news === "interrupted" || job.isOutOfTouch;
       if (isNew || news !== undefined || isInterrupted) this.#runs.wake(key, isInterrupted);
       if (operation === undefined) return (job.visited(), {});
@@ -155,7 +155,7 @@ export class BorrowedJobs {
     if (this.#jobs.size === 0) this.#timer = void this.#timer?.cancel();
   }
 
-  /** Gives back the jobs that are no longer in progress, and reminds a silent home of the others. */
+  /** Gives back the jobs that are no longer in progress, and reminds the silent shards of the others. */
   #scheduleReview(): void {
     this.#timer ??= this.#shard.clock.schedule(LOAN_VISITS.everyMs, () => {
       this.#timer = undefined;

@@ -1,5 +1,5 @@
 /**
- * The home's side of lending a job; see `protocol.ts`.
+ * Lends the jobs of a shard, and visits their borrowers; see `protocol.ts`.
  * @module
  */
 

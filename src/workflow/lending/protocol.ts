@@ -1,15 +1,14 @@
 /**
  * Lends one job of a queue to a worker with room, if the job's own worker is full or is closing.
  *
- * Only the job's `Run` moves. Its journal stays in its own shard, the _home_, which goes on taking the job's messages,
- * timers and cancellations. The run lives in a shard of the idle worker, the _borrower_, like one of that shard's own.
- * So that shard's claim, lease and drain apply to it, and the home is free to move or to fail.
+ * Only the job's `Run` moves. Its journal stays in _the job's shard_, which goes on taking the job's messages, timers
+ * and cancellations. The run lives in a shard of the idle worker, the _borrower_, like one of that shard's own. So the
+ * borrower's claim, lease and drain apply to it, and the job's shard is free to move or to fail.
  *
- * 1. The home asks the idle worker for an _invitation_. Only one claim of one shard can use it, once.
- * 2. The home stops the job's run, in which no work has begun, and stores the invitation as the job's `loan`. From now
- *    on, each run of the home stops at its first read.
- * 3. The home _visits_ the borrower's shard: when the history changes, and once a second. The first visit starts the
- *    run.
+ * 1. The job's shard asks the idle worker for an _invitation_. Only one claim of one shard can use it, once.
+ * 2. It stops the job's run, in which no work has begun, and stores the invitation as the job's `loan`. From now on,
+ *    each run in the job's shard stops at its first read.
+ * 3. It _visits_ the borrower's shard: when the history changes, and once a second. The first visit starts the run.
  * 4. The run sends its requests to the journal, which refuses them once the loan is over.
  * 5. The loan ends with the job, or when the borrower gives the job back, or when the owner of the borrower's shard
  *    replies that it does not have the job. That reply is final, because nothing but the invitation starts a loan.
@@ -23,7 +22,7 @@ import { newClaimId } from "../../keyed/claim_id.ts";
 import { LOAN_INVITATIONS_MAX } from "../limits.ts";
 import type { WorkflowOperation } from "../run/operations.ts";
 
-/** The home's request to the borrower's shard. */
+/** The request of the job's shard to the borrower's shard. */
 export interface Visit {
   readonly name: "visit";
   readonly key: string;

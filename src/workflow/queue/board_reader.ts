@@ -39,11 +39,11 @@ export async function sweep(board: JobBoard, source: BoardSource, lane: Lane): P
   for (const { group } of heads) board.changed(board.slots.group(group!));
 }
 
-/** Reads the groups, lines and loans that the board lacks. The holders come first: one may have joined a line again. */
+/** Reads the groups, lines and sharers that the board lacks. Holders come first: one may have joined a line again. */
 export async function load(board: JobBoard, source: BoardSource): Promise<void> {
   const { unloaded } = board;
   if (unloaded.length > 0) await loadGroups(board, source, unloaded);
-  await allEnded([...board.lanes.map((lane) => readLines(board, source, lane)), readLoans(board, source)]);
+  await allEnded([...board.lanes.map((lane) => readLines(board, source, lane)), readSharers(board, source)]);
 }
 
 async function loadGroups(board: JobBoard, source: BoardSource, groups: readonly Group[]): Promise<void> {
@@ -97,14 +97,14 @@ function pendingIn({ holders, working }: Group): number {
   return working === 0 ? 0 : holders.values().reduce((count, { isPending }) => count + Number(isPending), 0);
 }
 
-async function readLoans(board: JobBoard, { kind, store }: BoardSource): Promise<void> {
+async function readSharers(board: JobBoard, { kind, store }: BoardSource): Promise<void> {
   for (const field of LENDERS) {
     const unread = board.unreadLenders[field];
     if (unread.size === 0) continue;
     const ids = [...unread];
-    const jobs = await store.borrowers(kind, field, ids);
+    const jobs = await store.sharers(kind, field, ids);
     for (const id of ids) unread.delete(id);
-    board.setLoans(field, ids, jobs);
+    board.setSharers(field, ids, jobs);
   }
 }
 

@@ -143,7 +143,7 @@ export interface OldJob extends Pick<JobRow, "run" | "group" | "priority" | "isD
   readonly rank?: number | undefined;
   /** Whether the job was moved to the front. */
   readonly goesFirst?: boolean | undefined;
-  /** Whether the job had its own slot or a borrowed one, even if it had not begun. */
+  /** Whether the job had its own slot or a shared one, even if it had not begun. */
   readonly hadSlot?: boolean | undefined;
   /** Undefined if the queue had not received the job yet. */
   readonly lenders?: Pick<JobRow, LenderField> | undefined;

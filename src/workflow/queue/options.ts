@@ -54,13 +54,14 @@ export interface QueueOptions<I> {
    * a slot until it ends, even while it sleeps, is paused, held or being undone, and across `again`. To count only
    * active workflows, use {@linkcode QueueOptions.concurrency}. A crash neither leaks a slot nor frees it early.
    *
-   * Parents cannot starve the children that they `call` in the same queue, because a workflow lends its slot to one
-   * descendant at a time, even through workflows of other kinds. Further descendants wait for that slot or a free one.
+   * Parents cannot starve the children that they `call` in the same queue, because a workflow shares its slot with
+   * one descendant at a time, even through workflows of other kinds. Further descendants wait for that slot or a free
+   * one.
    *
-   * - A descendant in the same group also borrows the group's slot, and `busy` does not apply to it. One in another
+   * - A descendant in the same group also shares the group's slot, and `busy` does not apply to it. One in another
    *   group waits for a slot in that group. The rate counts all of them.
-   * - A parent that does other work beside its `call` shares one slot with the borrower.
-   * - A workflow from `start`, or one whose `result()` a step waits for, borrows nothing.
+   * - A parent that does other work beside its `call` still has only that one slot.
+   * - A workflow from `start`, or one whose `result()` a step waits for, shares no slot.
    *
    * @default {Infinity}
    */
@@ -106,7 +107,7 @@ export interface QueueOptions<I> {
   /**
    * A rate limit per group: at most `count` of a group's workflows and retries begin within any `per` milliseconds. It
    * requires `group`, and counts as `rate` does. Throttled workflows occupy no slot of `concurrency`, so they delay no
-   * other group. Descendants that borrow a slot wait for it too.
+   * other group. Descendants that share a slot wait for it too.
    *
    * @default {no limit}
    */
@@ -171,7 +172,7 @@ export interface QueueStatus {
   readonly isPaused?: true;
   /** When the pause ends, as a Unix timestamp in milliseconds. Absent if it lasts until `resumeQueue`. */
   readonly pausedUntil?: number;
-  /** How many slots are taken. A workflow that has borrowed the slot of its caller takes none. */
+  /** How many slots are taken. A workflow that shares the slot of its caller takes none. */
   readonly running: number;
   /**
    * With `concurrency` or `groupConcurrency`: the number of workflows waiting for a retry, `sleep`, message, child or

@@ -28,30 +28,30 @@ export class SlotCount {
   taken = 0;
   readonly #ids: Set<string> = new Set();
   /** How many of the jobs name each lender. */
-  #borrowers: Map<string, number> | undefined;
+  #sharers: Map<string, number> | undefined;
 
   /** Whether a job has a slot that it shares with no other. */
-  mayLend(id: string | undefined): boolean {
-    return id !== undefined && this.#ids.has(id) && !this.#borrowers?.has(id);
+  mayShare(id: string | undefined): boolean {
+    return id !== undefined && this.#ids.has(id) && !this.#sharers?.has(id);
   }
 
   add(id: string, lender: string | undefined): void {
-    if (!this.mayLend(lender)) this.taken++;
-    if (lender !== undefined) (this.#borrowers ??= new Map()).set(lender, (this.#borrowers.get(lender) ?? 0) + 1);
+    if (!this.mayShare(lender)) this.taken++;
+    if (lender !== undefined) (this.#sharers ??= new Map()).set(lender, (this.#sharers.get(lender) ?? 0) + 1);
     this.#ids.add(id);
-    if (!this.mayLend(id)) this.taken--;
+    if (!this.mayShare(id)) this.taken--;
   }
 
   remove(id: string, lender: string | undefined): void {
     if (!this.#ids.has(id)) return;
-    if (!this.mayLend(id)) this.taken++;
+    if (!this.mayShare(id)) this.taken++;
     this.#ids.delete(id);
     if (lender !== undefined) {
-      const others = this.#borrowers!.get(lender)! - 1;
-      if (others === 0) this.#borrowers!.delete(lender);
-      else this.#borrowers!.set(lender, others);
+      const others = this.#sharers!.get(lender)! - 1;
+      if (others === 0) this.#sharers!.delete(lender);
+      else this.#sharers!.set(lender, others);
     }
-    if (!this.mayLend(lender)) this.taken--;
+    if (!this.mayShare(lender)) this.taken--;
   }
 }
 
@@ -127,7 +127,7 @@ export class Slots {
 
   /** Whether `limit` allows a job with this lender. */
   hasSlotFor(lender: string | undefined): boolean {
-    return this.count.taken < (this.limits.limit ?? Infinity) || this.count.mayLend(lender);
+    return this.count.taken < (this.limits.limit ?? Infinity) || this.count.mayShare(lender);
   }
 
   /** Whether a further job of a loaded group may work. */
@@ -138,7 +138,7 @@ export class Slots {
 
   /** Whether a loaded group allows a job with this lender to begin. */
   mayBeginIn(group: Group, groupLender?: string): boolean {
-    const hasSlot = group.slots.taken < this.groupLimitOf(group) || group.slots.mayLend(groupLender);
+    const hasSlot = group.slots.taken < this.groupLimitOf(group) || group.slots.mayShare(groupLender);
     return hasSlot && !group.isThrottled && this.mayWorkIn(group);
   }
 

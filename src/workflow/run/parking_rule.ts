@@ -1,5 +1,5 @@
 /**
- * Decides whether a waiting run stays in memory. `backlog.ts` explains the terms; `footprint.ts` applies the result.
+ * Decides whether a waiting run stays in memory. `backlog.ts` explains the words; `footprint.ts` applies the result.
  *
  * @module
  */

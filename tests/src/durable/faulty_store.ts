@@ -13,7 +13,7 @@ const LOST = new Error("The answer was lost");
 
 const SLOW_READS = [
   ...["load", "eventsAfter", "answered", "dueTimers", "tells", "collections", "rowsAt", "rowsIn"],
-  ...["jobsOfGroups", "jobsInStates", "jobHeads", "borrowers", "kindsWithJobs", "readyJobsAbove"],
+  ...["jobsOfGroups", "jobsInStates", "jobHeads", "sharers", "kindsWithJobs", "readyJobsAbove"],
 ];
 
 /** Wraps a store, and injects faults into its commits and reads. */

@@ -24,8 +24,8 @@ export class RestartingStore {
     store.shard = (kind, index) => {
       const shard = shardAt(kind, index);
       const { take, commit, moveCursor } = Object.getPrototypeOf(shard) as SharedShard;
-      shard.take = async (node, terms) => {
-        const taken = await take.call(shard, node, terms);
+      shard.take = async (node, conditions) => {
+        const taken = await take.call(shard, node, conditions);
         return taken.claim ? { ...taken, claim: { ...taken.claim, timeline: this.#timeline } } : taken;
       };
       shard.commit = (claim: Claim, batch) =>

@@ -54,7 +54,7 @@ rule("A job keeps its position until it is deleted, runs again or ends its delay
   assertEquals(await engine.jobsInStates("other", ["waiting"], 4), []);
 });
 
-rule("A store lists each priority and group once, and finds the first borrower of each lender", async (engine) => {
+rule("A store lists each priority and group once, and finds the first sharer of each lender", async (engine) => {
   await (await Writer.of(engine)).write(
     jobTurn("1", { group: "b", lender: "p", state: "working" }),
     jobTurn("2", { group: "b", lender: "p", priority: 0.1 }),
@@ -72,8 +72,8 @@ rule("A store lists each priority and group once, and finds the first borrower o
   assertEquals(await keysOf(engine.readyJobsAbove("k", 0, ["c"], 5)), "");
   assertEquals(await engine.kindsWithJobs(["other", "k"], ["working", "ready"]), ["k"]);
   assertEquals(await engine.kindsWithJobs(["k"], ["aside"]), []);
-  assertEquals(await keysOf(engine.borrowers("k", "lender", ["p", "q", "r"])), "3 4");
-  assertEquals(await keysOf(engine.borrowers("k", "groupLender", ["p", "q"])), "3");
+  assertEquals(await keysOf(engine.sharers("k", "lender", ["p", "q", "r"])), "3 4");
+  assertEquals(await keysOf(engine.sharers("k", "groupLender", ["p", "q"])), "3");
 });
 
 rule("A census has the totals, and the groups that are named, largest or oldest", async (engine) => {

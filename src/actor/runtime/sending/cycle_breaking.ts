@@ -18,7 +18,7 @@ import { releasedOf, type Wait, waitsOf } from "./waits.ts";
 const SHARE_MIN = MAILBOX_CAPACITY;
 
 /** Which further tells of a sender are released without another search. */
-interface PassTerms {
+interface PassRules {
   /** The other tells of a cycle with a producer. While one waits, the sender's later handlers would close it too. */
   readonly rest: readonly Waiter[];
   readonly allows: (tell: Waiter) => boolean;
@@ -61,7 +61,7 @@ export function tellsLike({ from, to }: Waiter): Waiter[] {
 }
 
 /** Releases a handler's tells to one mailbox, and gives their sender a pass. */
-function release(tell: Waiter, { rest, allows, share, turns }: PassTerms): void {
+function release(tell: Waiter, { rest, allows, share, turns }: PassRules): void {
   const from = tell.from!;
   const turn = from.mailbox.taken;
   const overflow = Overflow.of(tell.to);

@@ -8,7 +8,7 @@ import type { AnyMessage } from "../../message.ts";
 import { PoolAddr } from "./pool_addr.ts";
 import type { StopReason, Terminated } from "../../watch.ts";
 import { failedActorOf, type RemoteAskOptions } from "./ask.ts";
-import type { KeyHome } from "./envelope.ts";
+import type { KeyMailboxRef } from "./envelope.ts";
 import { probeOf } from "../reporting/instrument.ts";
 import { RemoteAsk } from "./remote_ask.ts";
 import { cellOf, offer, submit } from "./sending.ts";
@@ -89,13 +89,13 @@ export function askActor(
   message: AnyMessage,
   timeoutMs: number,
   asker: Asker,
-  home?: KeyHome,
+  keyMailbox?: KeyMailboxRef,
 ): OpenAsk {
   const worker = cellOf(ref) === undefined ? PoolAddr.workerFor(ref, message) : ref;
   const cell = cellOf(worker);
   if (cell !== undefined) {
     const asked = new RemoteAsk(cell, message, timeoutMs);
-    if (home !== undefined) asked.home = home;
+    if (keyMailbox !== undefined) asked.keyMailbox = keyMailbox;
     asked.answerTo(asker.replied, asker.failed);
     asked.trace = probeOf(cell)?.posted();
     submit(cell, message, asked, undefined, asked.trace, worker === ref ? asker.admitted : undefined);

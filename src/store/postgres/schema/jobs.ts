@@ -82,7 +82,7 @@ begin
   perform cinema.take_in_5(this_import);
 end $take_in$;` as string;
 
-function borrowersSql(column: string): string {
+function sharersSql(column: string): string {
   return `return query select found.* from unnest(names) as n(wanted), lateral (select * from cinema.job
       where ${column} = n.wanted and kind = of_kind and state = 'waiting' and ${column} <> ''
       order by priority, place, serial limit 1) as found;`;
@@ -109,9 +109,9 @@ begin
     return query select found.* from unnest(states) as s(wanted), lateral (select * from cinema.job
       where kind = of_kind and state = s.wanted order by group_name, priority, place, serial limit count) as found;
   when 'lender' then
-    ${borrowersSql("lender")}
+    ${sharersSql("lender")}
   when 'groupLender' then
-    ${borrowersSql("group_lender")}
+    ${sharersSql("group_lender")}
   when 'heads' then
     return query with recursive heads(head) as ((${nextHeadSql("after_priority", "names[1]")})
       union all select next.job from heads, lateral (${nextHeadSql("(head).priority", "(head).group_name")}) as next)

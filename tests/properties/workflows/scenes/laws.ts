@@ -249,11 +249,11 @@ function* queueHolds(facts: Facts, { frame, previous, rows }: { frame: Frame; pr
   const { limit = Infinity, groupLimit = Infinity, busy, rate } = facts.play.scene.kinds[rows[0]!.kind].queue!;
   const jobOf = ({ key }: Row) => facts.jobOf(key)!;
   const isAbove = (upper: Row, lower: Row) => facts.callersOf(lower.key).includes(upper.key);
-  const mayBorrow = (row: Row) => rows.some((other) => isAbove(other, row));
+  const mayShare = (row: Row) => rows.some((other) => isAbove(other, row));
   const open = rows.filter((row) => !hasEnded(row));
   // The code of a fork that is stopped while it waits runs without a slot, to undo the copied steps.
   const hasSlot = (row: Row) => facts.hasBegun(row.key, frame) && (!facts.isFork(row.key) || row.status === "running");
-  // A workflow lends its slot to one descendant, so only the lowest of a chain count.
+  // A workflow shares its slot with one descendant, so only the lowest of a chain count.
   const slotsOf = (all: Row[]) =>
     all.filter(hasSlot).filter((row, _, all) => !all.some((it) => isAbove(row, it))).length;
   if (slotsOf(open) > limit) yield `At ${frame.at}, ${slotsOf(open)} workflows run under a limit of ${limit}`;
@@ -266,8 +266,8 @@ function* queueHolds(facts: Facts, { frame, previous, rows }: { frame: Frame; pr
     const isOfGroup = (other: Row) => jobOf(other).group === jobOf(row).group;
     const group = open.filter(isOfGroup);
     if (slotsOf(group) > groupLimit) yield `${it} is in a group of which ${slotsOf(group)} run`;
-    const isNew = !previous.rows.has(row.key) && !mayBorrow(row);
-    const elders = group.filter((other) => previous.rows.has(other.key) && !mayBorrow(other));
+    const isNew = !previous.rows.has(row.key) && !mayShare(row);
+    const elders = group.filter((other) => previous.rows.has(other.key) && !mayShare(other));
     if (isNew && busy === "skip" && elders.length > 0 && row.status === "running") yield `${it} was not skipped`;
     if (isNew && busy === "replace" && row.status === "running" && elders.some((it) => facts.isStillAtWork(it))) {
       yield `${it} has replaced nobody`;
@@ -283,7 +283,7 @@ function* queueHolds(facts: Facts, { frame, previous, rows }: { frame: Frame; pr
       (jobOf(other).priority - jobOf(row).priority || other.startedAt - row.startedAt) > 0;
     const isAdmittedNow = (other: Row) =>
       hasSlot(other) && !facts.hasBegun(other.key, previous) && !facts.wasOrdered("pause", other.key);
-    const overtaker = group.find((other) => isAdmittedNow(other) && isBehind(other) && !mayBorrow(other));
+    const overtaker = group.find((other) => isAdmittedNow(other) && isBehind(other) && !mayShare(other));
     if (overtaker && previous.rows.has(row.key) && !facts.wasOrdered("pause", row.key) && rate === undefined) {
       yield `${it} was overtaken by ${overtaker.key}`;
     }

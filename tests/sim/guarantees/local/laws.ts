@@ -119,10 +119,10 @@ export class Judge {
     if (this.#isRunning(ended)) this.violate("one notice", watcher, `was told of ${ended.name}, which lives`, ended);
   }
 
-  messageArrives({ id, job, from, to, lane, isFromLiving, handledCount }: Receipt): void {
-    if (to.latest.has(lane)) this.#history.cover("at most once", "order");
+  messageArrives({ id, job, from, to, channel, isFromLiving, handledCount }: Receipt): void {
+    if (to.latest.has(channel)) this.#history.cover("at most once", "order");
     if (handledCount > 0) this.violate("at most once", to, `handled #${id} again`);
-    if (id < (to.latest.get(lane) ?? 0)) this.violate("order", to, `handled #${id} after a later one`, from);
+    if (id < (to.latest.get(channel) ?? 0)) this.violate("order", to, `handled #${id} after a later one`, from);
     // A pipe sends its chunks by itself, some time after the actor has started it.
     if (from === undefined || job.way === "write" || !to.mourned.has(from)) return;
     if (!isFromLiving) return this.#history.excuse("an abandoned handler goes on");

@@ -21,7 +21,7 @@ export class Life {
   readonly watches: Map<Life, "owed" | "told" | "unwatched"> = new Map();
   /** The actors of whose end it was told. */
   readonly mourned: Set<Life> = new Set();
-  /** For each lane, the id of the latest message that was handled. */
+  /** For each channel, the id of the latest message that was handled. */
   readonly latest: Map<object, number> = new Map();
   /** When the timeout of a stop ends, which replaces its `stopTimeout`. */
   hurriedUntil: number = Number.POSITIVE_INFINITY;
@@ -85,7 +85,7 @@ export interface Receipt {
   readonly from: Life | undefined;
   readonly to: Life;
   /** The sender, or the pipe, within which the order must hold. */
-  readonly lane: object;
+  readonly channel: object;
   readonly sentAt: number;
   /** False if the code that sent it may have been abandoned. */
   readonly isFromLiving: boolean;

@@ -110,7 +110,7 @@ export class Scene {
       job,
       from,
       to,
-      lane: job.way === "write" ? {} : from ?? this,
+      channel: job.way === "write" ? {} : from ?? this,
       sentAt: this.#clock.now(),
       isFromLiving,
       deadLetters: [],

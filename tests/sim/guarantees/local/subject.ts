@@ -54,7 +54,7 @@ export class Subject extends MethodActor {
     const receipt = this.#scene.receipts[id]!;
     this.#scene.judge.messageArrives(receipt);
     receipt.handledCount++;
-    this.#life.latest.set(receipt.lane, id);
+    this.#life.latest.set(receipt.channel, id);
     this.#doDeed(receipt.job, ctx);
     return this.#turn(`#${id}`, receipt.job, ctx);
   }

@@ -14,7 +14,7 @@ export interface Receipt {
   readonly draft: Draft;
   readonly sender: Run;
   /** The address, or the pipe, within which the order must hold. */
-  readonly lane: object;
+  readonly channel: object;
   readonly sentAt: number;
   /** The hosts that the sender's node has listed as suspect at that time. */
   readonly suspects: readonly string[];
@@ -57,7 +57,7 @@ export class Ledger {
     this.history = history;
   }
 
-  send(sending: Pick<Receipt, "burst" | "draft" | "sender" | "lane">): Receipt {
+  send(sending: Pick<Receipt, "burst" | "draft" | "sender" | "channel">): Receipt {
     const { burst, draft, sender } = sending;
     const id = this.receipts.length;
     const suspects = sender.node.members.filter(({ status }) => status === "suspect").map((member) => member.id);

@@ -26,7 +26,7 @@ export class Senders {
     if (burst.drafts[0]?.way === "write") return await this.#pipe(sender, burst, addr.writable().getWriter());
     for (const draft of burst.drafts) {
       if (draft.gapMs > 0) await sender.sleep(draft.gapMs);
-      this.#send(addr, this.#ledger.send({ burst, draft, sender, lane: addr }));
+      this.#send(addr, this.#ledger.send({ burst, draft, sender, channel: addr }));
     }
   }
 
@@ -84,7 +84,7 @@ export class Senders {
     const chunks: Receipt[] = [];
     for (const draft of burst.drafts) {
       if (draft.gapMs > 0) await sender.sleep(draft.gapMs);
-      const chunk = this.#ledger.send({ burst, draft, sender, lane: writer });
+      const chunk = this.#ledger.send({ burst, draft, sender, channel: writer });
       chunks.push(chunk);
       const isWritten = await writer.write(noteOf(chunk)).then(() => true, () => false);
       this.#ledger.settle(chunk, "piped");

@@ -85,7 +85,7 @@ export class Link {
 }
 
 /** One direction of a socket, which keeps the order of its frames. */
-class Lane {
+class Direction {
   isLost = false;
   /** Nothing arrives before this time. */
   heldUntil = 0;
@@ -120,15 +120,15 @@ export class Socket {
   onmessage: ((event: unknown) => unknown) | null = null;
   onclose: ((event: unknown) => unknown) | null = null;
   readonly #link: Link;
-  readonly #up: Lane;
-  readonly #down: Lane;
+  readonly #up: Direction;
+  readonly #down: Direction;
   /** The server's end, while that is open. */
   #listener: SocketListener | undefined;
 
   constructor({ run, api }: Server, link: Link) {
     this.#link = link;
-    this.#up = new Lane(link, run.process.clock);
-    this.#down = new Lane(link, link.clock);
+    this.#up = new Direction(link, run.process.clock);
+    this.#down = new Direction(link, link.clock);
     run.ended.promise.then((isNoticed) => isNoticed && this.#down.carry(() => this.#closeClient()));
     this.#up.carry(() => this.#upgrade(api));
   }

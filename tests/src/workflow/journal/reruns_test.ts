@@ -207,7 +207,7 @@ test("a debounce counts from the last start, also if that has waited for a run",
   }, { options: { rerun: "wait", delay: 800 } });
 });
 
-test("a child that is called during its delay borrows the slot of its caller", async () => {
+test("a child that is called during its delay shares the slot of its caller", async () => {
   await live(async (input, { start, call }) => {
     if (input === 0) await start(Jobs, "child", 100).then(() => call(Jobs, "child", 100));
   }, async (job, clock) => {

@@ -71,14 +71,14 @@ export class Fleet extends Workers {
   }
 
   /** Starts `count` long jobs, and then a job of the same shard. Returns that job's key, and its shard's worker. */
-  async behindLongJob(job: Job, longMs = 600_000, count = 1): Promise<{ key: string; home: string }> {
+  async behindLongJob(job: Job, longMs = 600_000, count = 1): Promise<{ key: string; owner: string }> {
     const shard = (key: string) => shardOf(key, this.#shards);
     const keysOf = (prefix: string) => upTo(200).map((n) => `${prefix}-${n}`).filter((key) => shard(key) === 0);
     const [long, key] = [keysOf("long").slice(0, count), keysOf("special")[0]!];
     await this.begin(long, { ms: longMs });
     await this.advance(1_000);
     await this.begin([key], job);
-    return { key, home: this.hostsOf(long[0]!)[0]! };
+    return { key, owner: this.hostsOf(long[0]!)[0]! };
   }
 
   job(key: string, on = "a"): WorkflowRef<Job, void, never> {

@@ -11,13 +11,13 @@ import { type Code, Fleet } from "./fleet.ts";
 /** Three workers, and a job that has begun on a borrower. `other` is the third worker. */
 async function withLentJob(code?: Code, ms = 5_000, longMs = 600_000, { maxSteps = 1, forgets = true } = {}) {
   const sim = await new Fleet(code, { maxSteps, forgets }).open("a", "b", "c");
-  const { key, home } = await sim.behindLongJob({ ms }, longMs, maxSteps);
+  const { key, owner } = await sim.behindLongJob({ ms }, longMs, maxSteps);
   await sim.until(() => sim.works.length > 0, 500);
   const borrower = sim.works[0]!.host;
-  assertNotEquals(borrower, home);
-  const other = ["a", "b", "c"].find((host) => host !== home && host !== borrower)!;
+  assertNotEquals(borrower, owner);
+  const other = ["a", "b", "c"].find((host) => host !== owner && host !== borrower)!;
   const ends = () => sim.works.map(({ step, end }) => `${step} ${end}`);
-  return { sim, key, home, borrower, other, job: sim.job(key, other), ends };
+  return { sim, key, owner, borrower, other, job: sim.job(key, other), ends };
 }
 
 const twoSteps: Code = async ({ step }, { work }, { ms }) => {
@@ -41,9 +41,9 @@ Deno.test("among short and long jobs on few shards, none waits half a second bes
   assertLess(Math.max(...sim.works.map(({ key, at }) => at - starts.get(key)!)), 500);
 });
 
-Deno.test("a lent job gets its messages, keeps its worker through short waits, and goes home in a long one", async () => {
+Deno.test("a lent job gets its messages, keeps its worker through short waits, and returns in a long one", async () => {
   using log = recordLog();
-  const { sim, key, home, borrower, job } = await withLentJob(
+  const { sim, key, owner, borrower, job } = await withLentJob(
     async ({ step, receive, sleep }, { work }) => {
       const hosts = [await step("one", () => work("one", 100))];
       await receive("go");
@@ -59,7 +59,7 @@ Deno.test("a lent job gets its messages, keeps its worker through short waits, a
   assertEquals((await sim.run(job.status())).kind, "running");
   await sim.run(job.send({ type: "go" } as never));
   await sim.run(job.result(), 140_000);
-  assertEquals([sim.results.get(key), log.records], [[borrower, borrower, home], []]);
+  assertEquals([sim.results.get(key), log.records], [[borrower, borrower, owner], []]);
 });
 
 Deno.test("a message that arrives as one step ends does not cut another step off from the code", async () => {
@@ -139,10 +139,10 @@ Deno.test("a lent job retries, saves its progress, writes output, begins again a
   assertEquals(sim.works.length, 4);
 });
 
-Deno.test("a lent job's step runs once, although its home is killed", async () => {
+Deno.test("a lent job's step runs once, although its owner is killed", async () => {
   using _ = recordLog();
-  const { sim, home, borrower, job, ends } = await withLentJob(twoSteps, 20_000);
-  sim.kill(home);
+  const { sim, owner, borrower, job, ends } = await withLentJob(twoSteps, 20_000);
+  sim.kill(owner);
   await sim.run(job.result(), 60_000);
   assertEquals([ends(), sim.works[1]!.host], [["one done", "two done"], borrower]);
 });
@@ -155,7 +155,7 @@ Deno.test("a lent job continues elsewhere when its borrower is killed", async ()
   assertEquals([ends(), sim.works[1]!.host], [["one killed", "one done", "two done"], other]);
 });
 
-for (const who of [["borrower"], ["home"], ["home", "borrower", "other"]] as const) {
+for (const who of [["borrower"], ["owner"], ["owner", "borrower", "other"]] as const) {
   Deno.test(`a lent job repeats no step if these close: ${who.join(", ")}`, async () => {
     using _ = recordLog();
     const { sim, key, ends, ...hosts } = await withLentJob(twoSteps, 4_000, 2_000);
@@ -169,16 +169,16 @@ for (const who of [["borrower"], ["home"], ["home", "borrower", "other"]] as con
   });
 }
 
-Deno.test("a borrower that is cut off from the home keeps its result, and begins no further attempt", async () => {
+Deno.test("a borrower that is cut off from the owner keeps its result, and begins no further attempt", async () => {
   using _ = recordLog();
-  const { sim, home, borrower, job, ends } = await withLentJob(async ({ step }, { work }) => {
+  const { sim, owner, borrower, job, ends } = await withLentJob(async ({ step }, { work }) => {
     await step("one", async () => {
       await work("one", 100);
       throw new Error("Not yet");
     }, { backoff: () => 5_000, tries: 2 });
   });
   await sim.advance(500);
-  const fault = sim.partition([home], [borrower]);
+  const fault = sim.partition([owner], [borrower]);
   await sim.run(job.pause());
   await sim.advance(8_000);
   fault.heal();
@@ -192,7 +192,7 @@ Deno.test("a borrower that is cut off from the home keeps its result, and begins
 
 Deno.test("a visit that a partition has delayed lets no step of a paused job begin", async () => {
   using _ = recordLog();
-  const { sim, home, borrower, job, ends } = await withLentJob(async ({ step, sleep }, { work }) => {
+  const { sim, owner, borrower, job, ends } = await withLentJob(async ({ step, sleep }, { work }) => {
     await step("one", () => work("one", 100));
     await sleep(1_000);
     await step("two", () => work("two", 100));
@@ -201,7 +201,7 @@ Deno.test("a visit that a partition has delayed lets no step of a paused job beg
   // The second step waits for the permit of one of these.
   await sim.begin(["busy-1", "busy-2"], { ms: 5_500 });
   await sim.advance(1_500);
-  const fault = sim.partition([home], [borrower]);
+  const fault = sim.partition([owner], [borrower]);
   await sim.advance(1_100);
   await sim.run(job.pause());
   await sim.advance(4_000);
@@ -212,7 +212,7 @@ Deno.test("a visit that a partition has delayed lets no step of a paused job beg
   await sim.run(job.result(), 2_000);
 });
 
-Deno.test("a lent job that asks for more than a frame can carry continues at home, and repeats no step", async () => {
+Deno.test("a lent job that asks for more than a frame can carry returns, and repeats no step", async () => {
   using _ = recordLog();
   const { sim, job, ends } = await withLentJob(
     async ({ step, start }, { work }) => {

@@ -36,7 +36,7 @@ test("a group obeys groupRate even after its queue was empty, and delays no othe
   }, sample());
 });
 
-test("children that borrow a slot wait for the rate of their group, and hold up no other group's", async () => {
+test("children that share a slot wait for the rate of their group, and hold up no other group's", async () => {
   await killEverywhere({
     async run(entities) {
       entities.host(Jobs, async (group, { key, call }) => {

@@ -160,7 +160,7 @@ test("a timeout cancels a workflow, and counts from its admission", () =>
     assertEquals([most, outcomes], [1, ["The workflow has timed out after 120000 ms", "b"]]);
   }));
 
-test("parents that fill the queue lend their slots to one descendant at a time", () => {
+test("parents that fill the queue share their slots with one descendant at a time", () => {
   const leaf = { ms: MINUTE };
   const tree = { ms: 1, children: [leaf, { ms: 1, children: [leaf] }] };
   return story({ queue: { limit: 1 } }, { a: tree, b: leaf }, ({ most, order }) => {
@@ -168,7 +168,7 @@ test("parents that fill the queue lend their slots to one descendant at a time",
   });
 });
 
-test("a child that borrows a slot obeys its own groupLimit, unless an ancestor holds that group's slot", () => {
+test("a child that shares a slot obeys its own groupLimit, unless an ancestor holds that group's slot", () => {
   const child = { group: "y", ms: 1, children: [{ group: "x", ms: 1 }] };
   const tasks = { y: { group: "y", ms: MINUTE }, x: { group: "x", ms: 1, children: [child] } };
   const options = byTask({ limit: 2, groupLimit: 1, busy: "wait" });
@@ -182,12 +182,12 @@ test("a child does not replace its parent, and is not skipped because of it", as
   }
 });
 
-test("a parent lends its slot to a child that was already queued before call()", () => {
+test("a parent shares its slot with a child that was already queued before call()", () => {
   const tasks = { first: { ms: MINUTE }, a: { ms: 1, children: [{ ms: 1 }] }, "a.0": { ms: 1 } };
   return story({ queue: { limit: 1 } }, tasks, ({ order }) => assertEquals(order, "first a.0 a"));
 });
 
-test("a queue slot is lent to a descendant via another kind of workflow, and is kept across again()", async () => {
+test("a queue slot is shared with a descendant via another kind of workflow, and is kept across again()", async () => {
   const [Loops, Relays] = [workflow<number>("loop"), workflow<null>("relay")];
   let seen = new Set<string>();
   await killEverywhere({

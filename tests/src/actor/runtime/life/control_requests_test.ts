@@ -9,30 +9,30 @@ test("ControlRequests.next() returns undefined when no request is pending", () =
 });
 
 test("ControlRequests.next() returns failures in order, then a stop, then a suspension", () => {
-  const lane = new ControlRequests();
-  lane.suspension = new Suspension();
-  assertEquals(lane.next(0)?.kind, "rest");
-  const stop = lane.requestStop("stopped", false);
-  assertEquals(lane.next(0), { kind: "end", stop });
+  const requests = new ControlRequests();
+  requests.suspension = new Suspension();
+  assertEquals(requests.next(0)?.kind, "rest");
+  const stop = requests.requestStop("stopped", false);
+  assertEquals(requests.next(0), { kind: "end", stop });
   const failures = [{ error: "first", isKnown: true }, { error: undefined, isKnown: false }];
-  for (const failure of failures) lane.fail(failure);
-  for (const failure of failures) assertEquals(lane.next(0), { kind: "recover", failure });
-  assertEquals(lane.next(0)?.kind, "end");
+  for (const failure of failures) requests.fail(failure);
+  for (const failure of failures) assertEquals(requests.next(0), { kind: "recover", failure });
+  assertEquals(requests.next(0)?.kind, "end");
 });
 
 test("ControlRequests.next() defers a draining stop until the mailbox is empty", () => {
-  const lane = new ControlRequests();
-  const stop = lane.requestStop("stopped", true);
-  assertEquals(lane.next(3), undefined);
-  assertEquals(lane.next(0), { kind: "end", stop });
-  lane.requestStop("stopped", false);
-  assertEquals(lane.next(3), { kind: "end", stop });
+  const requests = new ControlRequests();
+  const stop = requests.requestStop("stopped", true);
+  assertEquals(requests.next(3), undefined);
+  assertEquals(requests.next(0), { kind: "end", stop });
+  requests.requestStop("stopped", false);
+  assertEquals(requests.next(3), { kind: "end", stop });
 });
 
 test("ControlRequests.requestStop() keeps the first reason, and drains only if every request does", () => {
-  const lane = new ControlRequests();
-  const first = lane.requestStop("stopped", true);
-  assertStrictEquals(lane.requestStop("shutdown", true), first);
+  const requests = new ControlRequests();
+  const first = requests.requestStop("stopped", true);
+  assertStrictEquals(requests.requestStop("shutdown", true), first);
   assertEquals(first, {
     reason: "stopped",
     error: undefined,
@@ -41,8 +41,8 @@ test("ControlRequests.requestStop() keeps the first reason, and drains only if e
     wasDraining: true,
     limitMs: Infinity,
   });
-  lane.requestStop("parent", false);
-  lane.requestStop("parent", true);
+  requests.requestStop("parent", false);
+  requests.requestStop("parent", true);
   assertEquals(first, {
     reason: "stopped",
     error: undefined,
@@ -54,12 +54,12 @@ test("ControlRequests.requestStop() keeps the first reason, and drains only if e
 });
 
 test("ControlRequests.takeFailures() returns all pending failures and keeps a pending stop", () => {
-  const lane = new ControlRequests();
+  const requests = new ControlRequests();
   const failures = [1, 2].map((error) => ({ error, isKnown: false }));
-  for (const failure of failures) lane.fail(failure);
-  lane.requestStop("stopped", false);
-  assertEquals(lane.takeFailures(), failures);
-  assertEquals([lane.takeFailure(), lane.next(0)?.kind], [undefined, "end"]);
+  for (const failure of failures) requests.fail(failure);
+  requests.requestStop("stopped", false);
+  assertEquals(requests.takeFailures(), failures);
+  assertEquals([requests.takeFailure(), requests.next(0)?.kind], [undefined, "end"]);
 });
 
 test("isFailure() distinguishes failures from normal stop reasons", () => {

@@ -7,12 +7,12 @@
 
 import type { Message } from "../../mod.ts";
 import { type Protocol, protocol } from "../../remote/mod.ts";
-import type { Clock, TermReply, TermService } from "../../src/actor/spi.ts";
+import type { Clock, PeriodReply, PeriodService } from "../../src/actor/spi.ts";
 import { isAlive, type MemberRecord } from "../membership/member.ts";
 import { text } from "./entity_peers.ts";
 import type { Services } from "./services.ts";
 
-interface Asked extends Message<TermReply> {
+interface Asked extends Message<PeriodReply> {
   readonly type: "handover";
   readonly topic: string;
   readonly question: unknown;
@@ -20,23 +20,23 @@ interface Asked extends Message<TermReply> {
   readonly from?: string;
 }
 
-const TermProtocol: Protocol<Asked> = protocol<Asked>({
+const PeriodProtocol: Protocol<Asked> = protocol<Asked>({
   handover: { name: "cinema.entity.Handover", request: text(), reply: text() },
 });
 
 /** Opens the service, which sends nothing until it is used. `members` lists the other nodes. */
-export function openTermService(
+export function openPeriodService(
   services: Services,
   members: () => readonly MemberRecord[],
   clock: () => Clock,
-): TermService {
-  const topics: TermService["topics"] = new Map();
+): PeriodService {
+  const topics: PeriodService["topics"] = new Map();
   const askersByTopic = new Map<string, Set<string>>();
   const living = () => members().filter(isAlive).map(({ id }) => id);
   const askersOf = (topic: string) => living().filter((node) => askersByTopic.get(topic)?.has(node));
   const service = services.open<Asked>({
     name: "handover",
-    protocol: TermProtocol,
+    protocol: PeriodProtocol,
     receive: async ({ topic, question, from }, call) => {
       call.accepted();
       // A new set drops the nodes that have gone.
@@ -53,7 +53,7 @@ export function openTermService(
     clock,
     ask: (node, topic, question, options) =>
       service.ask(node, { type: "handover", topic, question, from: service.self.id }, { ...options, key: topic }).then(
-        (reply) => reply as TermReply,
+        (reply) => reply as PeriodReply,
         unanswered,
       ),
   };
