@@ -503,7 +503,7 @@ export class Entities extends KeyedEntities {
     refuseMisplaced("schedule()", arguments[2], { cron: "schedule(kind, name).set({ cron })" });
     const routes = this.#routes;
     if (!isWorkflow(kind)) routes.core.needSchedules(kind);
-    const schedule = engineOf(kind).scheduleRef(routes.actors, kind.name, name, () => routes.core.home.now());
+    const schedule = engineOf(kind).scheduleRef(routes.actors, kind.name, name, () => routes.core.now());
     if (this.#isServed(kind)) routes.core.needSchedules(kind);
     return schedule as Schedule<I>;
   }
@@ -810,8 +810,8 @@ export class Entities extends KeyedEntities {
     return inspect({
       operate: (entityId, operation) => this.#workflows.operate<unknown, typeof operation>(entityId, operation),
       emit: this.#workflows.emit,
-      anyEntityIdIn: (shard) => routes.core.home.anyEntityIdIn(shard),
-      sendersTo: (entityId) => routes.call(kind.name, undefined, ({ core }) => core.home.sendersTo(entityId)),
+      anyEntityIdIn: (shard) => routes.core.needStore().anyEntityIdIn(shard),
+      sendersTo: (entityId) => routes.call(kind.name, undefined, ({ core }) => core.needStore().sendersTo(entityId)),
     }, entityIdOf(kind.name, checkKey(key)));
   }
 

@@ -12,17 +12,17 @@ import type { StepsWait } from "./keyed/closing.ts";
 
 /** Waits for running steps and async handlers, while the actors that they may call still reply. */
 export async function finishWork(core: EntitiesCore, { over, isDefault }: StepsWait): Promise<"over" | "frozen"> {
-  const { home, eventLoop, deadline, system, system: { clock } } = core;
+  const { home, durable, eventLoop, deadline, system, system: { clock } } = core;
   let retireTimer: ClockTimer | undefined;
   // Retry the move periodically, because the replica that replaces this one may not have joined yet.
   const retire = (): void => {
-    home.retire?.();
+    durable?.retire?.();
     retireTimer = clock.schedule(HEARTBEAT_MS, retire);
   };
   if (eventLoop.hasSteps) retire();
   // Wait only for the handlers of shards that no other node can take. A shard that moves waits for its own handlers
   // later, without delaying the other shards.
-  const shardsWithoutSuccessor = home.shards.filter(({ kinds }) =>
+  const shardsWithoutSuccessor = core.shards.filter(({ kinds }) =>
     !kinds.keys().some((kind) => home.hasSuccessor?.(kind))
   );
   const handlers = Promise.all(shardsWithoutSuccessor.map(({ asyncTurns }) => asyncTurns.ended()));

@@ -45,11 +45,11 @@ export function setInternals(entities: object, routes: CoreRoutes): void {
   internals.set(entities, {
     clock: routes.own.system.clock,
     routes: routes.actors,
-    now: () => routes.core.home.now(),
+    now: () => routes.core.now(),
     isClosed: () => !routes.isBetween && routes.core.isClosed,
     onClose: (closed) =>
       routes.lasting.reporter.events.listenForTroubles({ heard: ignore("Only the end matters"), closed }),
-    isCutOff: () => !routes.isBetween && routes.core.home.isCutOff === true,
+    isCutOff: () => !routes.isBetween && routes.core.durable?.isCutOff === true,
     relay: () => routes.core.relay,
     keyBytesMax: () => backend()?.keyBytesMax ?? Infinity,
     canStoreTimer: async (entityId, name) => await backend()?.canStoreTimer?.(entityId, name) ?? true,

@@ -7,7 +7,6 @@
 import type { SendOptions } from "../actor/addr.ts";
 import type { DurableEvent } from "../keyed/events.ts";
 import type { BuiltIn, BuiltIns } from "../durable/shard/built_ins.ts";
-import type { EntityRouter } from "../durable/shard/entity_router.ts";
 import { configureQueue } from "./queue/client.ts";
 import { QUEUES } from "./queue/queue_actor.ts";
 import { SCHEDULES } from "./schedule/scheduler.ts";
@@ -24,7 +23,7 @@ import { workflowRef } from "./client/ref.ts";
 import { isQueueOperation, queuesIn } from "./queue/shard_queues.ts";
 import type { WorkflowOperation } from "./run/operations.ts";
 import type { Shard } from "../durable/shard/shard.ts";
-import type { Operation } from "../keyed/routes.ts";
+import type { Operation, OperationRoutes } from "../keyed/routes.ts";
 import { codeAndOptions } from "./api/host_arguments.ts";
 import type { Kind } from "../keyed/kind.ts";
 
@@ -38,7 +37,8 @@ export { scheduleRef } from "./schedule/ref.ts";
 
 /** What the engine needs of one `Entities`. */
 export interface EngineHost {
-  readonly home: EntityRouter;
+  readonly home: OperationRoutes;
+  readonly now: () => number;
   readonly isClustered: boolean;
   readonly hosted: ReadonlyMap<string, object>;
   readonly builtIns: BuiltIns;

@@ -1,6 +1,6 @@
 /**
- * The interface that locates and runs durable actors, in one process or across a cluster.
- *
+ * What a store adds to the router of actors by key. `local_router.ts` implements it for a store that one process uses,
+ * and `ownership/leased_router.ts` for a shared one. Entities without a store have only a `KeyedRouter`.
  * @module
  */
 
@@ -39,12 +39,12 @@ export interface RouterContext extends KeyedContext {
   readonly features: Features;
 }
 
-/** A router that also runs durable actors. */
+/** A router that has a store, and so also runs durable actors and workflows. */
 export interface EntityRouter extends KeyedRouter {
   /** The display name of the store. */
   readonly name: string;
-  /** The parts of the store that span all shards; undefined without a store. */
-  readonly store: (ProjectionStore & CodeVersionStore & RunStore) | undefined;
+  /** The parts of the store that span all shards. */
+  readonly store: ProjectionStore & CodeVersionStore & RunStore;
   /** The shards that this process runs now. */
   readonly shards: readonly Shard[];
   /** The number of owned shards, including idle ones that are not open and so are missing from `shards`. */
@@ -61,10 +61,7 @@ export interface EntityRouter extends KeyedRouter {
   project(spec: ProjectionSpec): Projection;
   /** The ids of the shards that may have tells for an actor. A single-process store has one shard, with the id `""`. */
   sendersTo(entityId: string): Promise<readonly string[]>;
-  /**
-   * Returns an entity id that routes to the given shard; undefined if any will do, or there is no such shard. A copy of
-   * another release calls this method by its name after a hot reload.
-   */
+  /** Returns an entity id that routes to the given shard; undefined if any will do, or there is no such shard. */
   anyEntityIdIn(shard: string): string | undefined;
   /** The next page of the stored keys of a kind, in their order. */
   keys(kind: string, range: KeyRange): Promise<readonly string[]>;
@@ -72,16 +69,6 @@ export interface EntityRouter extends KeyedRouter {
   readonly stuckShards?: number;
   /** Moves each shard of workflows once its steps have ended, because this node is about to close. */
   retire?(): void;
-}
-
-/** Completes a router that has only in-memory actors, and so no stored shards, keys or tells. */
-export function withoutStore(router: KeyedRouter, now: () => number): EntityRouter {
-  const refuse = (): never => {
-    throw new TypeError("Cannot run durable actors without a store");
-  };
-  const none = (): Promise<never[]> => Promise.resolve([]);
-  const store = { name: "", store: undefined, shards: [], now, keys: none, sendersTo: none };
-  return Object.assign(router, store, { host: refuse, project: refuse, anyEntityIdIn: refuse });
 }
 
 /** The error for opening a store with `takeOver: false` while it is in use. */

@@ -47,11 +47,11 @@ export class LastingTroubles implements TroubleFigures {
   }
 
   async failingWorkflows(): Promise<readonly KindFigure[]> {
-    const { home: { store }, hosted, system } = this.#core;
-    if (store === undefined) return [];
+    const { durable, hosted, system } = this.#core;
+    if (durable === undefined) return [];
     for (const [kind, hosting] of hosted) {
       if (isHostedWorkflow(hosting) && !this.#failureWatches.has(kind)) {
-        this.#failureWatches.set(kind, new (engineOf(hosting).FailureWatch)(kind, store));
+        this.#failureWatches.set(kind, new (engineOf(hosting).FailureWatch)(kind, durable.store));
       }
     }
     await this.#waitFor(this.#failureWatches.values().map((watch) => watch.poll(system.clock.now())));
@@ -59,13 +59,13 @@ export class LastingTroubles implements TroubleFigures {
   }
 
   failingDeliveries(): readonly KindFigure[] {
-    const { home } = this.#core;
-    const now = home.now();
+    const { shards } = this.#core;
+    const now = this.#core.now();
     const ages = new Map<string, number>();
     const recordAge = (entityId: string, since: number): void => {
       ages.set(kindOf(entityId), Math.max(ages.get(kindOf(entityId)) ?? 0, (now - since) / 1_000));
     };
-    for (const { timers, tells } of home.shards.map(({ deliveries }) => deliveries).filter(({ size }) => size > 0)) {
+    for (const { timers, tells } of shards.map(({ deliveries }) => deliveries).filter(({ size }) => size > 0)) {
       for (const { entityId, row } of timers.failing()) if (row.dueAt !== AT_START) recordAge(entityId, row.dueAt);
       for (const { entityId, row } of tells.failing()) recordAge(entityId, row.at ?? 0);
     }
@@ -73,14 +73,14 @@ export class LastingTroubles implements TroubleFigures {
   }
 
   async unservedKinds(): Promise<readonly KindFigure[]> {
-    const { home, view } = this.#core;
-    await this.#waitFor([home.store?.unfinishedKinds().then((kinds) => this.#unfinishedKinds = kinds)]);
+    const { durable, view } = this.#core;
+    await this.#waitFor([durable?.store.unfinishedKinds().then((kinds) => this.#unfinishedKinds = kinds)]);
     const kindsWithWork = [
       ...this.#unfinishedKinds,
-      ...home.shards.flatMap(({ unhosted }) => unhosted.kindsWith("tell")),
+      ...this.#core.shards.flatMap(({ unhosted }) => unhosted.kindsWith("tell")),
     ];
     const unhosted = kindsWithWork.filter((kind) => !view.isHosted(kind));
-    const inInbox = home.stuckInInbox?.map(({ entity }) => entity) ?? [];
+    const inInbox = durable?.stuckInInbox?.map(({ entity }) => entity) ?? [];
     return Array.from(new Set([...unhosted, ...inInbox]), (kind) => [kind, 1]);
   }
 
@@ -89,11 +89,11 @@ export class LastingTroubles implements TroubleFigures {
    * owns the shards of such kinds.
    */
   async overdueKinds(): Promise<readonly KindFigure[]> {
-    const { home, view } = this.#core;
-    await this.#waitFor([home.store?.overdueKinds?.().then((kinds) => this.#overdueKinds = kinds)]);
-    const overdue = home.isShared
+    const { durable, view } = this.#core;
+    await this.#waitFor([durable?.store.overdueKinds?.().then((kinds) => this.#overdueKinds = kinds)]);
+    const overdue = durable?.isShared
       ? this.#overdueKinds
-      : home.shards.flatMap(({ unhosted }) => unhosted.kindsWith("timer"));
+      : this.#core.shards.flatMap(({ unhosted }) => unhosted.kindsWith("timer"));
     // A queue always has a start timer, even if it is empty. Its jobs are reported under their own kind.
     return overdue.filter((kind) => kind !== QUEUE_KIND && !view.isHosted(kind)).map((kind) => [kind, 1]);
   }

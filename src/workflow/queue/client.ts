@@ -11,7 +11,7 @@ import { OPERATION_TIMEOUT_MS, PAGE_ROWS } from "../../keyed/limits.ts";
 import { METRICS_WAIT_MS } from "../limits.ts";
 import { EntityAddress } from "../../keyed/entity_ref.ts";
 import type { EntityRouter } from "../../durable/shard/entity_router.ts";
-import type { Routes } from "../../keyed/routes.ts";
+import type { OperationRoutes, Routes } from "../../keyed/routes.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
 import { QUEUE_KIND, type QueueOperation, type StatusRequest, type StoredStatus } from "./messages.ts";
 import type { Limits, QueueOverrides, QueueStatus } from "./options.ts";
@@ -43,7 +43,7 @@ export interface QueueDetails {
 }
 
 /** Sends this node's limits to a kind's queue, so that they also apply to workflows that are already waiting. */
-export function configureQueue(router: EntityRouter, kind: string, limits: Limits): void {
+export function configureQueue(router: Routes, kind: string, limits: Limits): void {
   askQueue(router, kind, { type: "configure", limits }, { timeout: Infinity }).then(
     (hiding) => warnOfHiddenLimits(kind, limits, shownOverrides(hiding ?? {})),
     ignore("The next start or end of a workflow brings the limits, too"),
@@ -65,7 +65,7 @@ function warnOfHiddenLimits(kind: string, hosted: Limits, overrides: QueueOverri
 
 /** Reads a kind's queue, or one of its groups. Returns undefined if there is none. */
 export async function queueDetails(
-  router: EntityRouter,
+  router: OperationRoutes,
   kind: string,
   request: StatusRequest,
   options?: SendOptions,

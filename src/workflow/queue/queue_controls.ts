@@ -63,7 +63,7 @@ export class QueueControls {
     if (group !== undefined) this.#requireGroups(name, "pause");
     if (!this.#mayRestrict(name)) throw noQueueError("pause", name);
     // `until: undefined` throws, as `group: undefined` does: a time that was not found must not pause for good.
-    const until = "until" in Object(options) ? endOfPause(options!.until!, this.#core.home.now()) : undefined;
+    const until = "until" in Object(options) ? endOfPause(options!.until!, this.#core.now()) : undefined;
     const isChanged = await askQueue(this.#routes, name, pauseRequest(group, until), options);
     if (isChanged === undefined) throw noQueueError("pause", name);
     if (!isChanged) return false;
