@@ -73,3 +73,21 @@ Deno.test("each excuse of a checker is an exception that the page of guarantees 
   );
   assertEquals(unnamed, [], `Name each exception in ${PAGE}, or update the words that its excuse quotes`);
 });
+
+Deno.test("the checkers have only the excuses that are counted here", () => {
+  const counts = CHECKERS.map(({ name, excuses }) => [name, Object.keys(excuses).length]);
+  assertEquals(Object.fromEntries(counts), {
+    cycles: 0,
+    durable_actors: 5,
+    ends: 4,
+    local: 5,
+    members: 5,
+    messages: 9,
+    pages: 4,
+    queues: 0,
+    repairs: 2,
+    resends: 2,
+    schedules: 0,
+    workflows: 0,
+  }, "An excuse weakens a guarantee. Raise a count only if no fix of the library is harmless");
+});
