@@ -3,7 +3,7 @@
  * @module
  */
 
-import { hasResult, irreversibleMarkOf, workStateOf } from "../history/lifecycle.ts";
+import { hasResult, workStateOf } from "../history/lifecycle.ts";
 import { changeJob } from "./jobs.ts";
 import { tryDeliverMessage } from "./messages.ts";
 import type { ChangeLoan, FromBorrower } from "./requests.ts";
@@ -25,15 +25,11 @@ export function changeLoan(turn: JournalTurn, { from, to }: Omit<ChangeLoan, "ty
 /** Handles a request of a borrower with `handle`. Returns `false` if its loan is over. */
 export function serveBorrower(
   turn: JournalTurn,
-  { loanId, knowsIrreversible }: FromBorrower,
+  { loanId }: FromBorrower,
   handle: () => unknown,
 ): false | { readonly value: unknown } {
   const { history, history: { job, round, version }, host, ctx } = turn;
   if (job?.loan?.id !== loanId) return false;
-  if (!knowsIrreversible && irreversibleMarkOf(history) !== undefined) {
-    changeLoan(turn, { from: loanId });
-    return false;
-  }
   host.heardFromBorrower(ctx.key, job.loan);
   const value = handle();
   // After `again`, the job runs the newest code of this node, which the borrower may lack.

@@ -82,7 +82,7 @@ export class BorrowedJob {
   async #deliver(request: AnyMessage): Promise<unknown> {
     const { routes, clock } = this.#shard;
     const { signal } = this.#ended;
-    const message: FromBorrower = { type: "fromBorrower", loanId: this.loanId, knowsIrreversible: true, request };
+    const message: FromBorrower = { type: "fromBorrower", loanId: this.loanId, request };
     const id = `loan ${this.loanId} ${this.#requestCount++}`;
     const origin = { kind: "key", id, content: "", keptMs: IDEMPOTENCY_RETENTION_MS } as const;
     // A request must not be resent after the journal may have forgotten its key.

@@ -86,7 +86,7 @@ Deno.test("the checkers have only the excuses that are counted here", () => {
     pages: 4,
     queues: 0,
     repairs: 2,
-    resends: 2,
+    resends: 1,
     schedules: 0,
     workflows: 0,
   }, "An excuse weakens a guarantee. Raise a count only if no fix of the library is harmless");

@@ -3,7 +3,6 @@
 import { assert, assertEquals, assertGreaterOrEqual, assertLess, assertNotEquals } from "@std/assert";
 import { Rejection } from "../../../../mod.ts";
 import { SeededRandom } from "../../../../src/testing/seeded_random.ts";
-import { Journal } from "../../../../src/workflow/journal/journal.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { Jobs, upTo } from "../../sharding/simulated_workers.ts";
 import { type Code, Fleet } from "./fleet.ts";
@@ -246,20 +245,4 @@ Deno.test("a lent job refuses a cancel in an irreversible step, and keeps the ea
     isCancelled: false,
     ends: ["charge done", "ship done", "notify done"],
   });
-});
-
-Deno.test("a borrower of an earlier release gets no reply about a job that has an irreversible step", async () => {
-  using _log = recordLog();
-  const { sim, ends } = await withLentJob(shipsAndFails, 5_000, 20_000);
-  await sim.advance(2_000);
-  const { fromBorrower } = Journal.prototype;
-  Journal.prototype.fromBorrower = function ({ knowsIrreversible: _, ...message }, ctx) {
-    return fromBorrower.call(this, message, ctx);
-  };
-  try {
-    await sim.advance(40_000);
-  } finally {
-    Journal.prototype.fromBorrower = fromBorrower;
-  }
-  assertEquals(ends(), ["charge done", "ship done", "ship done", "notify done"]);
 });
