@@ -16,43 +16,44 @@ export interface Section {
   readonly text: string;
 }
 
-/** The other wordings of a text, each with one word replaced. */
-function wordingsOf(text: string): string[] {
-  return Object.entries(WORD_SYNONYMS)
-    .flatMap(([word, others]) => others.map((other) => text.replace(new RegExp(`\\b${word}(e?s)?\\b`, "i"), other)))
-    .filter((wording) => wording !== text);
+/** The terms of the everyday words, by the term of the manual's word. */
+const EVERYDAY_TERMS = new Map(
+  Object.entries(WORD_SYNONYMS).map(([word, others]) => [tokenize(word)[0], tokenize(others.join(), "text")]),
+);
+
+/** The terms of the everyday words for the words of a text. A term that the text has itself would count twice. */
+function everydayTerms(text: string): string[] {
+  const terms = tokenize(text, "text");
+  return terms.flatMap((term) => EVERYDAY_TERMS.get(term) ?? []).filter((term) => !terms.includes(term));
 }
 
-/** The other names of a section, separated by commas. */
-export function synonymsOf({ id, title }: Pick<Section, "id" | "title">): string {
+/** The terms of a section's other names. A term of its heading is left out, or that heading would count twice. */
+function synonymTerms({ id, title }: Section): string[] {
   const [, page = "", anchor = ""] = /.*\/guide\/(.+)\.html#(.+)/.exec(id) ?? [];
-  return [SECTION_SYNONYMS[page]?.[anchor] ?? [], wordingsOf(title)].flat().join(", ");
-}
-
-/** The terms that a section's synonyms add. A term of its heading is left out, or that heading would count twice. */
-function synonymTerms(section: Section): string[] {
-  const inHeading = new Set(tokenize(section.title));
-  return tokenize(synonymsOf(section)).filter((term) => !inHeading.has(term));
+  const inHeading = new Set(tokenize(title));
+  return tokenize(SECTION_SYNONYMS[page]?.[anchor] ?? "").filter((term) => !inHeading.has(term));
 }
 
 /** The question that the manual's index asks about a page, and its part. They belong to that page's first section. */
-function questionOf({ id, titles }: Section, parts: readonly ManualPart[]): string | undefined {
-  if (titles.length > 0) return undefined;
+function questionOf({ id, titles }: Section, parts: readonly ManualPart[]): string {
+  if (titles.length > 0) return "";
   const path = id.replace(/\/#.*/, "/index.md").replace(/\.html#.*/, ".md");
   for (const { title, entries } of parts) {
     const question = entries.find(({ link }) => path.endsWith(link))?.description;
-    if (question !== undefined) return [title, question, ...wordingsOf(question)].join(", ");
+    if (question !== undefined) return `${title}, ${question}`;
   }
-  return undefined;
+  return "";
 }
 
 /** The terms of a section's field, or of a query, which has no field. */
 export function tokenize(text: string, field?: string): string[] {
-  if (field === "synonyms") return text.split(" "); // `extractField` has made these terms already
+  if (field?.endsWith("Terms")) return text.split(" "); // `extractField` has made these terms already
 
   const smallWords = new Set(
     ("a an the this that there it its i my we you your of to in on by for from with into between about as and or if " +
-      "is are be do does did can should how what why when where which").split(" "),
+      "is are be do does did can should how what why when where which " +
+      "am was were been has have had will would could me our they them their these those some something any " +
+      "so but than then also just very really t s").split(" "),
   );
 
   // Lets "retry" find "Retries", "skipping" find "skips", and "deduplication" find "deduplicates".
@@ -64,7 +65,7 @@ export function tokenize(text: string, field?: string): string[] {
 
   // Lets "idle timeout" find `idleTimeout`.
   const wordsOf = (phrase: string): string[] =>
-    phrase.split(/[\s\p{P}]+|(?<=[a-z])(?=[A-Z])/u)
+    phrase.split(/[^\p{L}\p{N}]+|(?<=[a-z])(?=[A-Z])/u)
       .filter((word) => word !== "" && !smallWords.has(word.toLowerCase()))
       .map(stem);
 
@@ -95,10 +96,11 @@ export function boostDocument(id: string, _term: string, stored?: Partial<Sectio
   return /\/(overview|install|tutorial|actors\/(actors|typed_messages|supervision|streams))\.html/.test(id) ? 1.5 : 1;
 }
 
-/** A pair adds to the scores of its two words. Everyday verbs, as `tokenize` stems them, say little about a topic. */
+/** A pair adds to the scores of its two words. Vague words, as `tokenize` stems them, say little about a topic. */
 function boostTerm(term: string): number {
-  if (term.startsWith("+")) return 0.5;
-  return /^(get|go|happen|mak|need|run|use|want|work)$/.test(term) ? 0.3 : 1;
+  if (term.startsWith("+")) return 0.3;
+  const isVerb = /^(avoid|get|giv|go|happen|know|let|mak|need|put|run|see|set|support|tak|use|want|work)$/.test(term);
+  return isVerb || /^(after|at|befor|each|ever|other|sam|up|usag|way)$/.test(term) ? 0.3 : 1;
 }
 
 /** A short word must be whole, unless the reader may still be typing it. Otherwise "work" finds every "workflow". */
@@ -110,7 +112,7 @@ function prefix(term: string, at: number, terms: readonly string[]): boolean {
 export interface SearchSettings {
   readonly options: {
     fields: string[];
-    extractField: (section: Section, field: string) => Section[keyof Section] | undefined;
+    extractField: (section: Section, field: string) => Section[keyof Section];
     tokenize: typeof tokenize;
   };
   readonly searchOptions: {
@@ -126,14 +128,29 @@ export interface SearchSettings {
 /** The option `miniSearch` of VitePress, for a manual whose index has these parts. */
 export function miniSearchOf(parts: readonly ManualPart[]): SearchSettings {
   // This runs only in the build, so the synonyms and the questions are part of the index, and not of the page.
-  function extractField(section: Section, field: string): Section[keyof Section] | undefined {
-    if (field === "synonyms") return synonymTerms(section).join(" ");
-    return field === "question" ? questionOf(section, parts) : section[field as keyof Section];
+  // No field may be undefined, or MiniSearch's average length of that field would depend on the order of the pages.
+  function extractField(section: Section, field: string): Section[keyof Section] {
+    if (field === "question") return questionOf(section, parts);
+    if (field === "synonymTerms") return synonymTerms(section).join(" ");
+    if (field === "everydayTitleTerms") {
+      return everydayTerms(`${section.title}, ${questionOf(section, parts)}`).join(" ");
+    }
+    if (field === "everydayTextTerms") return everydayTerms(section.text).join(" ");
+    return section[field as keyof Section];
   }
+  const boost = {
+    title: 3,
+    titles: 1,
+    text: 1.5,
+    question: 3,
+    synonymTerms: 3,
+    everydayTitleTerms: 4,
+    everydayTextTerms: 1,
+  };
   return {
-    options: { fields: ["title", "titles", "text", "synonyms", "question"], extractField, tokenize },
+    options: { fields: Object.keys(boost), extractField, tokenize },
     searchOptions: {
-      boost: { title: 3, synonyms: 3, text: 2, titles: 1, question: 1.5 },
+      boost,
       // Compared with the defaults, a section gains more by repeating a word, and less by mentioning it once.
       bm25: { k: 2, b: 0.7, d: 0.25 },
       boostDocument,

@@ -3,8 +3,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { readText } from "../../.tools/lint/source_tree.ts";
 import { anchorOf } from "../../.tools/site/manual.ts";
-import { boostDocument, miniSearchOf, synonymsOf, tokenize } from "../../.tools/site/search.ts";
-import { SECTION_SYNONYMS } from "../../.tools/site/synonyms.ts";
+import { boostDocument, miniSearchOf, type Section, tokenize } from "../../.tools/site/search.ts";
+import { SECTION_SYNONYMS, WORD_SYNONYMS } from "../../.tools/site/synonyms.ts";
 import { needs } from "../support/permissions.ts";
 import { test } from "../support/pure.ts";
 
@@ -36,34 +36,42 @@ test("a section is indexed with its synonyms under any base path, and keeps its 
       titles: ["Queues"],
       text: "",
     };
-    const terms = tokenize(extractField(section, "synonyms") as string, "synonyms");
+    const terms = tokenize(extractField(section, "synonymTerms") as string, "synonymTerms");
     assertEquals(terms, tokenize(SECTION_SYNONYMS["workflows/queues"]!["a-mutex"]!));
     assertEquals(extractField(section, "titles"), ["Queues"]);
   }
 });
 
 test("the synonyms of a section do not repeat the terms of its heading", () => {
-  const section = { id: "/overview.html#a", title: "Cancel a timer", titles: [], text: "" };
-  assertEquals(MINI_SEARCH.options.extractField(section, "synonyms"), "abort +abort+timer");
+  const section = { id: "/guide/workflows/queues.html#pause-a-queue", title: "Pause a queue", titles: [], text: "" };
+  assertEquals(MINI_SEARCH.options.extractField(section, "synonymTerms"), "resum +queu+resum");
 });
 
 test("only the first section of a page is indexed with the question that the index asks about it", () => {
   const question = (page: string, ...titles: string[]) =>
     MINI_SEARCH.options.extractField({ id: `/cinema/guide/${page}.html#a`, title: "A", titles, text: "" }, "question");
-  assertEquals(question("workflows/queues"), "Workflows, How many jobs?, How many task?");
-  assertEquals(question("workflows/queues", "Queues"), undefined);
-  assertEquals(question("workflows/versions"), undefined);
+  assertEquals(question("workflows/queues"), "Workflows, How many jobs?");
+  assertEquals(question("workflows/queues", "Queues"), "");
+  assertEquals(question("workflows/versions"), "");
 });
 
 test("small words are not terms", () => {
   assertEquals(tokenize("How can I set it for a call?"), tokenize("set call"));
 });
 
-test("a heading is also read with the synonyms of its whole words", () => {
-  const id = "/overview.html#a";
-  assertEquals(synonymsOf({ id, title: "Cancel a workflow" }), "abort a workflow, Cancel a job");
-  assertEquals(synonymsOf({ id, title: "Steps" }), "activity");
-  assertEquals(synonymsOf({ id, title: "A factory" }), "");
+test("a heading, a page's question and a text gain the everyday words for their whole words, with any ending", () => {
+  const terms = (field: string, changes: Partial<Section>) =>
+    MINI_SEARCH.options.extractField({ id: "/overview.html#a", title: "A", titles: [], text: "", ...changes }, field);
+  assertEquals(terms("everydayTitleTerms", { title: "Cancelling jobs" }), "abort task");
+  assertEquals(terms("everydayTitleTerms", { id: "/guide/workflows/queues.html#a" }), "task");
+  assertEquals(terms("everydayTitleTerms", { title: "A factory" }), "");
+  assertEquals(terms("everydayTextTerms", { text: "It needs memory." }), "ram");
+  assertEquals(terms("everydayTextTerms", { text: "It needs memory (RAM)." }), "");
+});
+
+test("each of the manual's words in the table of everyday words is a term of its own", () => {
+  const words = Object.keys(WORD_SYNONYMS);
+  assertEquals(new Set(words.flatMap((word) => tokenize(word))).size, words.length);
 });
 
 test("a text has every term of a query that differs in its endings or its spelling of compounds", () => {
@@ -74,6 +82,7 @@ test("a text has every term of a query that differs in its endings or its spelli
     "cancellation": "Cancel",
     "deployment": "Deploy",
     "pubsub": "pub/sub",
+    "printer": "AddrOf<Printer>",
     "idle timeout": "idleTimeout",
     "idletimeout": "idleTimeout",
     "workflow cancellation": "Cancel a workflow",
@@ -114,6 +123,6 @@ test("the functions that run in the browser work as copies of their text", () =>
   assertEquals(copyOf(tokenize)("maxRetries of jobs"), tokenize("maxRetries of jobs"));
   assertEquals(copyOf(boostDocument)("/guide/rules.html#actors", ""), 1);
   assertEquals(["batch", "supervisor", "+id+job"].map(copyOf(fuzzy)), [0, 0.2, 0]);
-  assertEquals(tokenize("making queues").map(copyOf(boostTerm)), [0.3, 1, 0.5]);
+  assertEquals(tokenize("making queues").map(copyOf(boostTerm)), [0.3, 1, 0.3]);
   assertEquals(tokenize("work postgres que").slice(0, 3).map(copyOf(prefix)), [false, true, true]);
 });

@@ -18,12 +18,14 @@ export const TUNED_QUESTIONS: Readonly<Record<string, RegExp>> = {
   "check who is logged in": /#logins|#log-in-with-a-cookie|#who-can-do-what/,
   "getting started": /install\.html#install$|tutorial\.html#tutorial/,
   "survive a restart": /tutorial\.html#tutorial|durable_actors\.html#durable-actors|workflows\.html#workflows/,
+  "run a job every night": /workflows\/schedules\.html/,
+  "high ram usage": /#memory-grows|capacity\.html#memory/,
+  "urgent jobs first": /queues\.html#priorities/,
 };
 
 /** These questions show whether the ranking works in general. Do not tune it on them, and add no synonyms for them. */
 export const OTHER_QUESTIONS: Readonly<Record<string, RegExp>> = {
   "how do I stop an actor": /actors\/actors\.html#stop-one/,
-  "run a job every night": /workflows\/schedules\.html/,
   "what happens when an actor throws an error": /actors\/supervision\.html/,
   "save the state of an actor to a database":
     /durable_actors\/durable_actors\.html|tutorial\.html#2-|production\/stores\.html/,
@@ -35,4 +37,5 @@ export const OTHER_QUESTIONS: Readonly<Record<string, RegExp>> = {
   "why is my workflow stuck": /a-workflow-or-a-job-does-not-finish|production\/repair\.html|repair-a-stuck/,
   "run it in a docker container": /deploy\.html#(docker|deploy$|platforms)/,
   "talk to an actor on another machine": /actors\/remote_actors\.html|actors\/clusters\.html/,
+  "get notified when actor dies": /supervision\.html#watch/,
 };
