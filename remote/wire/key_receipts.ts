@@ -64,11 +64,10 @@ export class KeyReceipts {
       full.waiting.set(call, full.joined++);
     }
     for (const { targetActor, key, waiting, joined } of this.#changed) {
-      // An ask that has timed out keeps its place while an earlier call waits, so later ones stay with their sender.
       const [oldest = joined] = waiting.values();
-      const messages = joined - oldest;
-      this.#writer.append({ control: "full", targetActor, key, credit: { accepted: 0, messages, bytes: 0 } });
-      if (messages === 0) this.#fullKeys.delete(`${targetActor} ${key}`);
+      const credit = { accepted: joined - oldest - waiting.size, messages: waiting.size, bytes: 0 };
+      this.#writer.append({ control: "full", targetActor, key, credit });
+      if (waiting.size === 0) this.#fullKeys.delete(`${targetActor} ${key}`);
     }
     this.#changed.clear();
     this.#unreported = [];

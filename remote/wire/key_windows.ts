@@ -2,8 +2,11 @@
  * The client's side of flow control for calls by key. `key_receipts.ts` has the server's side.
  *
  * The server reports how many calls of the connection it has read, and names each _full_ key, with the number of its
- * calls from the oldest that waits for the mailbox. All other calls that it has read are accepted. A call holds a place
- * in the window of its own key until then, so a full key delays no other.
+ * calls that wait for the mailbox. All other calls that it has read are accepted. A call holds a place in the window of
+ * its own key until then, so a full key delays no other.
+ *
+ * A call that has _lapsed_, by timing out behind one that still waits, keeps its place too. Otherwise each ask to a
+ * stuck key would reach the server, and end with an unknown outcome.
  * @module
  */
 
@@ -39,6 +42,14 @@ export interface KeySender {
   readonly key: string | undefined;
 }
 
+/** How many of the calls to a key wait at the server, and how many have lapsed behind those. */
+export interface HeldPlaces {
+  readonly waiting: number;
+  readonly lapsed: number;
+}
+
+const NOT_FULL: HeldPlaces = { waiting: 0, lapsed: 0 };
+
 /** Limits the calls to one key that are not known to be accepted. */
 export class KeyWindow extends SendWindow<never> {
   readonly sender: KeySender;
@@ -47,6 +58,7 @@ export class KeyWindow extends SendWindow<never> {
   /** The calls that were accepted since the key was last full. */
   #gained = 0;
   #read = 0;
+  #lapsed = 0;
   /** The sizes of the unaccepted calls, oldest first, and their sum. */
   readonly #sizes: number[] = [];
   #bytes = 0;
@@ -59,7 +71,7 @@ export class KeyWindow extends SendWindow<never> {
   }
 
   override get hasRoom(): boolean {
-    return this.sent - this.accepted < this.#size && this.#bytes < this.#bytesAllowed;
+    return this.sent - this.accepted + this.#lapsed < this.#size && this.#bytes < this.#bytesAllowed;
   }
 
   get isHalfUsed(): boolean {
@@ -73,8 +85,9 @@ export class KeyWindow extends SendWindow<never> {
   }
 
   /** Notes that the server has read `count` more calls, and that `waiting` of all that it has read still wait. */
-  update(count: number, waiting: number): void {
+  update(count: number, { waiting, lapsed }: HeldPlaces): void {
     this.#read += count;
+    this.#lapsed = lapsed;
     while (this.accepted < this.#read - waiting) {
       this.acceptUpTo(this.accepted + 1);
       this.#addBytes(-this.#sizes.shift()!);
@@ -100,7 +113,7 @@ export class KeyWindow extends SendWindow<never> {
 
 /** A key whose calls wait for its mailbox. */
 interface FullKey {
-  waiting: number;
+  places: HeldPlaces;
   /** Set once a receipt has covered one of the key's calls. */
   window: KeyWindow | undefined;
 }
@@ -137,14 +150,14 @@ export class KeyWindows {
   }
 
   /** Notes how many calls wait for a key. Returns the sender whose window that may have opened. */
-  setWaiting(service: string, key: string, waiting: number): KeySender[] {
+  setWaiting(service: string, key: string, places: HeldPlaces): KeySender[] {
     const name = `${service} ${key}`;
-    const full = this.#fullKeys.get(name) ?? { waiting: 0, window: undefined };
-    this.#waiting += waiting - full.waiting;
-    full.waiting = waiting;
-    if (waiting === 0) this.#fullKeys.delete(name);
+    const full = this.#fullKeys.get(name) ?? { places: NOT_FULL, window: undefined };
+    this.#waiting += places.waiting - full.places.waiting;
+    full.places = places;
+    if (places.waiting === 0) this.#fullKeys.delete(name);
     else this.#fullKeys.set(name, full);
-    full.window?.update(0, waiting);
+    full.window?.update(0, places);
     return full.window === undefined ? [] : [full.window.sender];
   }
 
@@ -164,10 +177,10 @@ export class KeyWindows {
       const full = this.#fullKeys.size === 0 ? undefined : this.#fullKeys.get(`${name} ${key}`);
       if (full !== undefined && full.window !== window) {
         // The key's earlier window was dropped after its callers had given up, and must not keep its bytes.
-        full.window?.update(0, 0);
+        full.window?.update(0, NOT_FULL);
         full.window = window;
       }
-      window.update(1, full?.waiting ?? 0);
+      window.update(1, full?.places ?? NOT_FULL);
     }
     return windows.map(({ sender }) => sender);
   }

@@ -20,7 +20,7 @@ export function withReloadAdvice(error: StoreError, path: string): StoreError {
     "locked",
     `Cannot open ${path}: it is already open, in this very process. If hot reload has run this code again, use ` +
       `Entities.open(${JSON.stringify(path)}), which replaces the earlier entities. Do not keep the entities on ` +
-      "globalThis: they would keep running the old code",
+      "globalThis: they would keep running the old code. If you have upgraded Cinema, restart the process",
     { cause: error.cause },
   );
 }

@@ -185,6 +185,19 @@ Deno.test("asks that time out behind a stuck tell keep later asks with their sen
   assertEquals(await sim.run(ask(hot).printed()), range(6));
 });
 
+Deno.test("asks that have timed out at many stuck keys do not slow a healthy key", async () => {
+  const { sim, sender } = await printers();
+  const stuck = range(40).map((key) => sender.at(Printers, `stuck${key}`));
+  for (const printer of stuck) for (const _ of range(6)) tell(printer).print({ ms: HOUR });
+  await sim.advance(500);
+  for (const _ of range(32)) {
+    await sim.run(Promise.allSettled(stuck.map((printer) => ask(printer).print({}, { timeout: 100 }))));
+  }
+  await sim.advance(500);
+  sim.setDelay([20, 20]);
+  await sim.run(Promise.all(range(30).map(() => ask(sender.at(Printers, NEIGHBOUR)).print({}, { timeout: 60 }))));
+});
+
 heavyTest(
   "keys keep their order while they fill in turn, and connections break",
   () =>
