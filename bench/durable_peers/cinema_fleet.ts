@@ -10,6 +10,6 @@ import type { Work } from "./workloads.ts";
 
 const Jobs = workflow("fleet", (job: Work, { step }) => step("work", () => work(job)));
 await using entities = await Entities.open(Deno.args[0]!);
-const queue = Deno.args.includes("--no-queue") ? {} : { queue: { concurrency: Math.ceil(1.5 * role.allSlots) } };
+const queue = Deno.args.includes("--no-queue") ? {} : { queue: {} };
 if (role.slots > 0) entities.host(Jobs, { maxSteps: role.slots, ...queue });
 await playRole((job) => entities.at(Jobs, job.key).start(job, { timeout: 60_000 }));

@@ -86,8 +86,7 @@ async function withFleet<T>(
   use: (run: RunJobs, running: Running) => Promise<T>,
 ): Promise<T> {
   const ledger = await Deno.makeTempFile({ prefix: "cinema-ledger-" });
-  const allSlots = slots.reduce((sum, own) => sum + own);
-  const roles = slots.map((own, n): Role => ({ slots: own, allSlots, servesHttp: n === 0, ledger }));
+  const roles = slots.map((own, n): Role => ({ slots: own, servesHttp: n === 0, ledger }));
   const processes = roles.map((role) => [...commands.at(-1)!, JSON.stringify(role)]);
   await using running = new Running([...commands.slice(0, -1), ...processes], signal);
 

@@ -14,7 +14,6 @@ import type { Work } from "./workloads.ts";
 export interface Role {
   /** How many jobs it runs at a time; 0 if it only starts them. */
   readonly slots: number;
-  readonly allSlots: number;
   readonly servesHttp: boolean;
   /** The file in which it notes that it is up, and when each job began and ended. */
   readonly ledger: string;
