@@ -3,12 +3,15 @@
  * @module
  */
 
+import { weightOfCall } from "./batch.ts";
 import type { WireEnvelope } from "./envelope.ts";
 import type { FrameWriter } from "./frame_writer.ts";
 
 /** A call by key, as far as its receipt depends on it. */
 export interface ReadCall {
   readonly envelope: Pick<WireEnvelope, "targetActor" | "key" | "wantsReceipt">;
+  /** The length of its text. */
+  readonly size: number;
   /** A call is `"waiting"` once a receipt has named its key as full. */
   stage: "read" | "waiting" | "accepted";
 }
@@ -21,6 +24,8 @@ interface FullKey {
   readonly waiting: Map<ReadCall, number>;
   /** How many have waited. */
   joined: number;
+  /** The weight of those that wait. */
+  bytes: number;
 }
 
 /** Tells a client which of its calls were read, and which keys are full. It has no state for other keys. */
@@ -47,7 +52,7 @@ export class KeyReceipts {
 
   /** Counts a call that its mailbox has accepted, or that has failed. */
   accept(call: ReadCall): void {
-    if (call.stage === "waiting") this.#changeKeyOf(call).waiting.delete(call);
+    if (call.stage === "waiting") this.#countWaiting(call, -1);
     this.isDue ||= call.stage === "waiting" || call.envelope.wantsReceipt;
     call.stage = "accepted";
   }
@@ -60,12 +65,11 @@ export class KeyReceipts {
     for (const call of calls) {
       if (call.stage === "accepted") continue;
       call.stage = "waiting";
-      const full = this.#changeKeyOf(call);
-      full.waiting.set(call, full.joined++);
+      this.#countWaiting(call, 1);
     }
-    for (const { targetActor, key, waiting, joined } of this.#changed) {
+    for (const { targetActor, key, waiting, joined, bytes } of this.#changed) {
       const [oldest = joined] = waiting.values();
-      const credit = { accepted: joined - oldest - waiting.size, messages: waiting.size, bytes: 0 };
+      const credit = { accepted: joined - oldest - waiting.size, messages: waiting.size, bytes };
       this.#writer.append({ control: "full", targetActor, key, credit });
       if (waiting.size === 0) this.#fullKeys.delete(`${targetActor} ${key}`);
     }
@@ -76,12 +80,14 @@ export class KeyReceipts {
     return true;
   }
 
-  /** Returns the full key of a call, and puts it into the next receipt. */
-  #changeKeyOf({ envelope: { targetActor, key } }: ReadCall): FullKey {
+  #countWaiting(call: ReadCall, change: 1 | -1): void {
+    const { targetActor, key } = call.envelope;
     const name = `${targetActor} ${key}`;
-    const full = this.#fullKeys.get(name) ?? { targetActor, key, waiting: new Map(), joined: 0 };
+    const full = this.#fullKeys.get(name) ?? { targetActor, key, waiting: new Map(), joined: 0, bytes: 0 };
+    if (change === 1) full.waiting.set(call, full.joined++);
+    else full.waiting.delete(call);
+    full.bytes += change * weightOfCall(call.size, key);
     this.#fullKeys.set(name, full);
     this.#changed.add(full);
-    return full;
   }
 }

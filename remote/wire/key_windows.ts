@@ -46,9 +46,11 @@ export interface KeySender {
 export interface HeldPlaces {
   readonly waiting: number;
   readonly lapsed: number;
+  /** The size of those that wait. */
+  readonly bytes: number;
 }
 
-const NOT_FULL: HeldPlaces = { waiting: 0, lapsed: 0 };
+const NOT_FULL: HeldPlaces = { waiting: 0, lapsed: 0, bytes: 0 };
 
 /** Limits the calls to one key that are not known to be accepted. */
 export class KeyWindow extends SendWindow<never> {
@@ -58,9 +60,10 @@ export class KeyWindow extends SendWindow<never> {
   /** The calls that were accepted since the key was last full. */
   #gained = 0;
   #read = 0;
-  #lapsed = 0;
-  /** The sizes of the unaccepted calls, oldest first, and their sum. */
-  readonly #sizes: number[] = [];
+  #held = NOT_FULL;
+  /** The sizes of the calls that the server has not read, oldest first. */
+  readonly #unreadSizes: number[] = [];
+  /** The size of the unread calls and of those that wait. */
   #bytes = 0;
 
   constructor(sender: KeySender, all: KeyWindows, bytesMax: number) {
@@ -71,7 +74,7 @@ export class KeyWindow extends SendWindow<never> {
   }
 
   override get hasRoom(): boolean {
-    return this.sent - this.accepted + this.#lapsed < this.#size && this.#bytes < this.#bytesAllowed;
+    return this.sent - this.accepted + this.#held.lapsed < this.#size && this.#bytes < this.#bytesAllowed;
   }
 
   get isHalfUsed(): boolean {
@@ -80,20 +83,23 @@ export class KeyWindow extends SendWindow<never> {
 
   override spend(bytes: number): void {
     super.spend(bytes);
-    this.#sizes.push(bytes);
+    this.#unreadSizes.push(bytes);
     this.#addBytes(bytes);
   }
 
-  /** Notes that the server has read `count` more calls, and that `waiting` of all that it has read still wait. */
-  update(count: number, { waiting, lapsed }: HeldPlaces): void {
-    this.#read += count;
-    this.#lapsed = lapsed;
-    while (this.accepted < this.#read - waiting) {
-      this.acceptUpTo(this.accepted + 1);
-      this.#addBytes(-this.#sizes.shift()!);
-      this.#gained++;
-    }
-    if (waiting > 0) this.#gained = 0;
+  /** Notes that the server has read one more call. */
+  noteRead(): void {
+    this.#read++;
+    this.#addBytes(-this.#unreadSizes.shift()!);
+  }
+
+  /** Notes which of the calls that the server has read still hold their places. */
+  hold(places: HeldPlaces): void {
+    this.#addBytes(places.bytes - this.#held.bytes);
+    this.#held = places;
+    const { accepted } = this;
+    this.acceptUpTo(this.#read - places.waiting);
+    this.#gained = places.waiting > 0 ? 0 : this.#gained + this.accepted - accepted;
   }
 
   #addBytes(bytes: number): void {
@@ -157,7 +163,7 @@ export class KeyWindows {
     full.places = places;
     if (places.waiting === 0) this.#fullKeys.delete(name);
     else this.#fullKeys.set(name, full);
-    full.window?.update(0, places);
+    full.window?.hold(places);
     return full.window === undefined ? [] : [full.window.sender];
   }
 
@@ -177,10 +183,11 @@ export class KeyWindows {
       const full = this.#fullKeys.size === 0 ? undefined : this.#fullKeys.get(`${name} ${key}`);
       if (full !== undefined && full.window !== window) {
         // The key's earlier window was dropped after its callers had given up, and must not keep its bytes.
-        full.window?.update(0, NOT_FULL);
+        full.window?.hold(NOT_FULL);
         full.window = window;
       }
-      window.update(1, full?.places ?? NOT_FULL);
+      window.noteRead();
+      window.hold(full?.places ?? NOT_FULL);
     }
     return windows.map(({ sender }) => sender);
   }

@@ -185,6 +185,30 @@ Deno.test("asks that time out behind a stuck tell keep later asks with their sen
   assertEquals(await sim.run(ask(hot).printed()), range(6));
 });
 
+Deno.test("the places of asks that have timed out are free again once their key goes on", async () => {
+  const { sim, sender } = await printers();
+  const hot = sender.at(Printers, HOT);
+  for (const n of range(6)) tell(hot).print({ ms: n === 0 ? 5_000 : 0 });
+  await sim.advance(100);
+  await sim.run(Promise.allSettled(range(31).map(() => ask(hot).print({}, { timeout: 200 }))));
+  await sim.advance(6_000);
+  sim.setDelay([20, 20]);
+  await sim.run(Promise.all(range(30).map(() => ask(hot).print({}, { timeout: 60 }))));
+});
+
+Deno.test("large asks that have timed out at many stuck keys do not slow a healthy key", async () => {
+  const { sim, sender } = await printers();
+  for (const key of range(40)) {
+    const stuck = sender.at(Printers, `stuck${key}`);
+    for (const _ of range(6)) tell(stuck).print({ ms: HOUR });
+    await sim.advance(100);
+    await sim.run(Promise.allSettled([ask(stuck).print({ text: "x".repeat(60_000) }, { timeout: 100 })]));
+  }
+  await sim.advance(500);
+  sim.setDelay([20, 20]);
+  await sim.run(Promise.all(range(30).map(() => ask(sender.at(Printers, NEIGHBOUR)).print({}, { timeout: 60 }))));
+});
+
 Deno.test("asks that have timed out at many stuck keys do not slow a healthy key", async () => {
   const { sim, sender } = await printers();
   const stuck = range(40).map((key) => sender.at(Printers, `stuck${key}`));
