@@ -134,7 +134,8 @@ const COMMANDS = {
   "preloads": "NODE_OPTIONS='--require ./preload.cjs' node --import tsx main.js",
   "flags of V8 and of the process": "node --expose-gc --stack-size=2000 --title=shop --enable-source-maps main.js",
   "--input-type": "node --input-type=module < main.js",
-  "--permission": "node --permission --allow-worker --allow-fs-read=. --allow-fs-write=. --no-warnings main.js",
+  "--permission":
+    "node --permission --allow-net --allow-worker --allow-fs-read=. --allow-fs-write=. --no-warnings main.js",
   "esbuild, with names kept": "npx esbuild entry.js --bundle --platform=node --format=esm --minify --keep-names " +
     "--target=es2020 --outfile=out/esbuild.mjs && node out/esbuild.mjs",
   "esbuild, to CommonJS": "npx esbuild entry.js --bundle --platform=node --outfile=out/app.cjs && node out/app.cjs",
