@@ -77,6 +77,10 @@ export class KeyWindow extends SendWindow<never> {
     return this.sent - this.accepted + this.#held.lapsed < this.#size && this.#bytes < this.#bytesAllowed;
   }
 
+  override get hasTimedOutAsk(): boolean {
+    return !this.#all.isLost && super.hasTimedOutAsk;
+  }
+
   get isHalfUsed(): boolean {
     return 2 * (this.sent - this.accepted) >= this.#size || 2 * this.#bytes >= this.#bytesAllowed;
   }
@@ -128,6 +132,8 @@ interface FullKey {
 export class KeyWindows {
   /** The size of the unaccepted calls of all keys. */
   bytes = 0;
+  /** Whether the connection is lost, so that no call is in flight, and no receipt will come. */
+  isLost = false;
   /** The window of each call that the server has not reported as read, oldest first. */
   readonly #unread: KeyWindow[] = [];
   /** By service and key. */

@@ -222,6 +222,17 @@ Deno.test("asks that have timed out at many stuck keys do not slow a healthy key
   await sim.run(Promise.all(range(30).map(() => ask(sender.at(Printers, NEIGHBOUR)).print({}, { timeout: 60 }))));
 });
 
+Deno.test("a large message does not wait for an ask that has timed out on a lost connection", async () => {
+  const { sim, sender, dialled } = await printers();
+  const printer = ask(sender.at(Printers, HOT));
+  sim.setDelay([100, 100]);
+  await sim.run(Promise.allSettled([printer.print({}, { timeout: 10 })]));
+  for (const connection of dialled) connection.close();
+  sim.setDelay([1, 1]);
+  await sim.advance(2_000);
+  await sim.run(printer.print({ text: "x".repeat(100_000) }));
+});
+
 heavyTest(
   "keys keep their order while they fill in turn, and connections break",
   () =>
