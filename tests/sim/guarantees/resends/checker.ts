@@ -21,6 +21,7 @@ export const resends: Checker<FleetSetup, Step> = {
     found: {
       1: "One actor handled a resent call twice",
       5133: "A close that timed out left timers",
+      246111: 'A tell that was handled got the result "closed"',
     },
   },
   draw,

@@ -212,6 +212,16 @@ test("the log says that a tell with an idempotency key may have arrived before i
   assertMatch(chat.lines[0]!, /may have arrived/);
 });
 
+test('a tell with an idempotency key that may have arrived is "aborted" by a close, and not "closed"', async () => {
+  using chat = await Chat.start("quick");
+  chat.sim.partition(["owner"], ["sender"]);
+  const said = chat.sender.at(Rooms, "lobby", { idempotencyKey: "1" }).doSend(SAY);
+  await chat.sim.advance(40_000);
+  await chat.sim.run(chat.sender.close());
+  assertEquals(await said, "aborted");
+  assertMatch(chat.lines[0]!, /may have arrived/);
+});
+
 test("a tell by key whose signal has already aborted is logged once", async () => {
   using chat = await Chat.start("quick");
   assertEquals(await chat.sim.run(chat.say(1, { signal: AbortSignal.abort() })), ["aborted"]);
