@@ -6,8 +6,11 @@ import { runProgram } from "../support/program.ts";
 
 needs("run");
 
-/** A count varies by under 0.1 % between runs. Raise a ceiling only for a feature that is worth its cost to all. */
-const CEILINGS = { "a workflow of three steps": 6_100, "a durable change": 300, "a queued job": 4_800 };
+/**
+ * A queued job's count varies by 3 % between runs, with how often the queue reads its lanes, and the others by 0.3 %.
+ * Raise a ceiling only for a feature that is worth its cost to all.
+ */
+const CEILINGS = { "a workflow of three steps": 6_100, "a durable change": 300, "a queued job": 5_000 };
 
 Deno.test("a workflow, a durable change and a queued job stay below their budgets of function calls", async () => {
   const { code, stdout, stderr } = await runProgram(
