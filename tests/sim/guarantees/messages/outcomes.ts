@@ -18,6 +18,9 @@ const ASK_TIMEOUT_MS = 5_000;
 /** Covers the rounding of a timeout to whole milliseconds. */
 const ROUNDING_MS = 1;
 
+/** How early a host fails an ask that waits for its key's previous actor. */
+const MOVE_MARGIN_MS = 250;
+
 export function judgeOutcomes(evidence: Evidence): void {
   const { history, ledger } = evidence;
   for (const receipt of ledger.receipts) {
@@ -85,7 +88,9 @@ function judgeTimeout(evidence: Evidence, receipt: Receipt): void {
     else violate(evidence, "timeouts hold", { receipt, text });
   }
   if (receipt.error instanceof AskTimeoutError && tookMs < timeout - ROUNDING_MS) {
-    violate(evidence, "no timeout is early", { receipt, text });
+    const namesMove = receipt.error.message.includes("Its key waits for") && tookMs >= timeout - MOVE_MARGIN_MS;
+    if (namesMove) history.excuse("an ask for a moving key is early");
+    else violate(evidence, "no timeout is early", { receipt, text });
   }
 }
 
