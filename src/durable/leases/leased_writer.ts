@@ -54,10 +54,10 @@ export class LeasedWriter implements CommitWriter {
       try {
         return await store.settle(claim);
       } catch (error) {
-        const { isOpen, workflows, asyncTurns } = shard();
+        const { isOpen, workflows, asyncTurns, ended } = shard();
         const hasWork = isOpen && (workflows.size > 0 || asyncTurns.size > 0);
         if (!hasWork || !heartbeat.isFailing || grace.isExposed) throw error;
-        await sleep(clock, HEARTBEAT_MS);
+        await sleep(clock, HEARTBEAT_MS, ended);
       }
     }
   }
@@ -78,7 +78,7 @@ export class LeasedWriter implements CommitWriter {
       const hasLease = await heartbeat.checkLease().then(() => true, () => false);
       const hasLeaseHeld = heartbeat.watchLease();
       if (hasLease && await shard().gate.confirmClaim()) return void (this.#isLeaseUnbroken = hasLeaseHeld);
-      if (shard().isOpen) await sleep(clock, HEARTBEAT_MS);
+      if (shard().isOpen) await sleep(clock, HEARTBEAT_MS, shard().ended);
     }
   }
 

@@ -40,6 +40,7 @@ export const repairs: Checker<Setup, Step> = {
       70243: "A skip that terminate() had interrupted failed as unknown",
       70271: "delete() failed as not delivered, although it had deleted the workflow",
       248129: "A skip that had begun the next run returned false when its commit failed",
+      253016: "A shard that had waited for the store to confirm its claim left a timer",
     },
   },
   draw,

@@ -26,3 +26,22 @@ Deno.test("After a gap in the lease, steps wait until the store has confirmed th
   await Promise.all([waiting, clock.advance(1_000)]);
   assertEquals(writer.unconfirmed(), undefined);
 });
+
+Deno.test("A writer that waits for the store stops waiting as soon as its shard ends", async () => {
+  const down = () => Promise.reject(new Error("The store is down"));
+  const ended = new AbortController();
+  const shard = { isOpen: true, ended: ended.signal, workflows: { size: 1 } };
+  const heartbeat = { isFailing: true, checkLease: down, watchLease: () => () => false };
+  const clock = new ManualClock();
+  const options = { store: { settle: down }, heartbeat, grace: { isExposed: false }, clock, shard: () => shard };
+  const writer = new LeasedWriter(options as unknown as LeasedWriterOptions);
+  const done: string[] = [];
+  writer.unconfirmed()!.then(() => done.push("confirmation"));
+  writer.settle({} as never).catch(() => done.push("settlement"));
+  await clock.advance(1_500);
+  assertEquals(done, []);
+  shard.isOpen = false;
+  ended.abort();
+  await clock.settle();
+  assertEquals(done.sort(), ["confirmation", "settlement"]);
+});
