@@ -84,7 +84,7 @@ export type TrySendResult = "sent" | "full" | "closed" | "refused";
  * - `"full"`: too many senders are already waiting for space, or a cycle of tells has reached its ceiling;
  * - `"closed"`: the actor has ended or is stopping, or it began to stop while the sender waited;
  * - `"timeout"`: there was no space within `timeout` milliseconds;
- * - `"aborted"`: the `signal` aborted before there was space.
+ * - `"aborted"`: the `signal` aborted before there was space, or a tell with an idempotency key could not be resent.
  *
  * With any result but `"sent"`, the message becomes a dead letter with that result as its reason.
  *

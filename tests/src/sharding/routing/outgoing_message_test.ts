@@ -223,3 +223,19 @@ Deno.test("a call with an idempotency key keeps its number, and counts an attemp
   while (!message.isOver) await message.deliver("a", undefined);
   assertEquals(calls, [0, 1, 1, 2].map((attempt) => ({ from: "web", n: 1, attempt })));
 });
+
+Deno.test('a tell whose first attempt may have arrived is "aborted" if its resend is turned down', async () => {
+  const about = { target: "/log/ada", messageType: "note" };
+  const request = { type: "deliver", stream: "log/ada", message: note(0), origin: { kind: "key", key: "one" } };
+  const resultOf = async (resend: () => unknown) => {
+    const attempts = [() => new Undelivered(new OwnerLostError("The connection was lost", about)), resend];
+    const remoteAsks = { nextCall: () => ({ from: "web", n: 1, attempt: 0 }), run: () => attempts.shift()!() };
+    const host = { clock: new ManualClock(), remoteAsks, peers: {}, logLoss() {} };
+    const message = new OutgoingMessage({ request, isTell: true } as never, host as never, {});
+    while (!message.isOver) await message.deliver("a", undefined);
+    return await message.result;
+  };
+  const results = ["sent", "timeout", "closed", "full"].map((result) => resultOf(() => result));
+  results.push(resultOf(() => Promise.reject(new MailboxClosedError("The system has shut down", about))));
+  assertEquals(await Promise.all(results), ["sent", "timeout", "aborted", "aborted", "aborted"]);
+});
