@@ -19,7 +19,7 @@ const ASK_TIMEOUT_MS = 5_000;
 const ROUNDING_MS = 1;
 
 /** How early a host fails an ask that waits for its key's previous actor. */
-const MOVE_MARGIN_MS = 250;
+const MOVE_MARGIN = { share: 0.1, maxMs: 250 };
 
 export function judgeOutcomes(evidence: Evidence): void {
   const { history, ledger } = evidence;
@@ -88,7 +88,8 @@ function judgeTimeout(evidence: Evidence, receipt: Receipt): void {
     else violate(evidence, "timeouts hold", { receipt, text });
   }
   if (receipt.error instanceof AskTimeoutError && tookMs < timeout - ROUNDING_MS) {
-    const namesMove = receipt.error.message.includes("Its key waits for") && tookMs >= timeout - MOVE_MARGIN_MS;
+    const marginMs = Math.min(MOVE_MARGIN.share * timeout, MOVE_MARGIN.maxMs) + ROUNDING_MS;
+    const namesMove = receipt.error.message.includes("Its key waits for") && tookMs >= timeout - marginMs;
     if (namesMove) history.excuse("an ask for a moving key is early");
     else violate(evidence, "no timeout is early", { receipt, text });
   }
