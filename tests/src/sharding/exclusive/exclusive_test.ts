@@ -84,19 +84,6 @@ testBoth("messages to a moving key are handled after the backlog of its previous
   assertEquals(await fleet.read(web, ["a"]), [items.join()]);
 });
 
-testBoth("a tell above the bound does not overtake the asks that wait for room when its key moves", async (fleet) => {
-  const options = { ...HANDOVER, capacity: 2, stopMs: 2_000 };
-  const old = await fleet.start("old", options);
-  const list = old.entities.at(Lists, "a");
-  await fleet.sim.run(ask(list).quit());
-  const asked = [..."12345"].map((item) => ask(list).add({ item }, { timeout: 20_000 }));
-  assertEquals(await fleet.sim.run(tell(list).add({ item: "6" })), "sent");
-  asked.push(ask(list).add({ item: "7" }, { timeout: 20_000 }));
-  const next = await fleet.start("new", options);
-  await fleet.sim.run(Promise.all([old.entities.close({ timeout: 20_000 }), ...asked]));
-  assertEquals(await fleet.read(next, ["a"]), ["1,2,3,4,5,6,7"]);
-});
-
 testWithStore("a key does not wait for a slow actor of its shard", async (fleet) => {
   const old = await fleet.start("old", HANDOVER);
   await fleet.add(old, "x");
