@@ -27,7 +27,6 @@ export const messages: Checker<Setup, Step> = {
       1: "A tell by key that had waited for room was handled, and also a dead letter",
       9: "A receiver that ignores its count of bounces lets a message overtake one that it has sent back",
       250297: "A large call by key waited for ever behind an ask that had timed out on a lost connection",
-      251063: "A tell above the bound overtook the asks that a move sent back",
     },
   },
   draw,

@@ -67,7 +67,8 @@ export class Desk extends MethodActor {
 
 const METHODS = ["note", "address", "register", "ping"] as const;
 const RESTART = SupervisorStrategy.restart(Infinity, 1_000);
-const MAILBOXES = { quick: {}, slow: { capacity: 2 } };
+export const SLOW_CAPACITY = 2;
+const MAILBOXES = { quick: {}, slow: { capacity: SLOW_CAPACITY } };
 
 export const DESK_PROTOCOL: Protocol<MessagesOf<Desk>> = protocol(Desk, METHODS);
 export const DESK_KINDS: Record<"quick" | "slow", Entity<MessagesOf<Desk>>> = {

@@ -230,7 +230,7 @@ Deno.test('a tell whose first attempt may have arrived is "aborted" if its resen
   const resultOf = async (resend: () => unknown) => {
     const attempts = [() => new Undelivered(new OwnerLostError("The connection was lost", about)), resend];
     const remoteAsks = { nextCall: () => ({ from: "web", n: 1, attempt: 0 }), run: () => attempts.shift()!() };
-    const host = { clock: new ManualClock(), remoteAsks, peers: {}, logLoss() {} };
+    const host = { clock: new ManualClock(), remoteAsks, peers: {}, ownership: {}, logLoss() {} };
     const message = new OutgoingMessage({ request, isTell: true } as never, host as never, {});
     while (!message.isOver) await message.deliver("a", undefined);
     return await message.result;
@@ -238,4 +238,9 @@ Deno.test('a tell whose first attempt may have arrived is "aborted" if its resen
   const results = ["sent", "timeout", "closed", "full"].map((result) => resultOf(() => result));
   results.push(resultOf(() => Promise.reject(new MailboxClosedError("The system has shut down", about))));
   assertEquals(await Promise.all(results), ["sent", "timeout", "aborted", "aborted", "aborted"]);
+  const facts = { timeoutMs: 100, started: undefined, queued: 1, busyMs: undefined, outcome: "not-delivered" } as const;
+  await assertRejects(
+    () => resultOf(() => Promise.reject(new AskTimeoutError({ ...about, ...facts }))),
+    AskTimeoutError,
+  );
 });
