@@ -647,3 +647,16 @@ test("a handler that awaits the end of a living child leaves the child's tells t
   await family.clock.advance(500);
   assertEquals(family.results, ["sent"]);
 });
+
+test("a handler that awaits its child's drain releases a grandchild's tells to it", async () => {
+  await using family = new Family();
+  await family.start({ middle: { script: parentOf([], family.addrs, childrenOf(1)) } });
+  await family.run("parent", async (ctx) => {
+    await ctx.sleep(10);
+    await ctx.system.stop(family.addrs.get("middle")!, { drain: true });
+  });
+  await family.run("child0", () => family.tell("parent", 20));
+  assertEquals(family.results, ["sent"]);
+  await family.clock.advance(10);
+  assertEquals(family.handled, upTo(20));
+});
