@@ -660,3 +660,26 @@ test("a handler that awaits its child's drain releases a grandchild's tells to i
   await family.clock.advance(10);
   assertEquals(family.handled, upTo(20));
 });
+
+test("a grandchild's tells are also released if they begin during the drain that their receiver awaits", async () => {
+  await using family = new Family();
+  await family.start({ middle: { script: parentOf([], family.addrs, childrenOf(3)) } });
+  for (const n of upTo(3)) await family.run(`child${n}`, () => family.pause(10).then(() => family.tell("parent", 5)));
+  await family.run("parent", (ctx) => ctx.system.stop(family.addrs.get("middle")!, { drain: true }));
+  await family.clock.advance(10);
+  assertEquals(family.handled.length, 15);
+});
+
+test("a handler that begins its own parent's drain leaves a sibling's tells their backpressure", async () => {
+  await using family = new Family();
+  await family.start({ busy: { capacity: 1 }, sibling: {} });
+  await family.run("busy", async (ctx) => {
+    await family.pause(10);
+    ctx.system.stop(family.addrs.get("parent")!, { drain: true });
+    await family.pause(1_000);
+  });
+  await family.run("sibling", () => family.tell("busy", 20));
+  await family.clock.advance(500);
+  assertEquals(family.results, ["sent"]);
+  await family.clock.advance(1_000);
+});
