@@ -5,8 +5,7 @@
 
 import type { Cell } from "../life/cell.ts";
 import { isWithin } from "../life/finishing.ts";
-import { cellsOf } from "../life/scope.ts";
-import { isWaiting, type Wait, waitsOf } from "./waits.ts";
+import { isReleasable, type Wait, waitsOf } from "./waits.ts";
 
 /** A wait for the end of `to`. */
 export class EndWait implements Wait {
@@ -27,17 +26,15 @@ export function isForDrain(from: Cell, wait: Wait): boolean {
   return wait instanceof EndWait && !wait.to.isStopping && !isWithin(wait.to, from);
 }
 
-/** The waits of a handler, and those for the waiting actors in the drains that it awaits. `known` caches the latter. */
-export function waitsWithDrainsOf(from: Cell, known: Map<Cell, readonly Wait[]>): readonly Wait[] {
+/** The waits of a handler, and one for each actor that holds up an awaited drain with a tell to that handler's actor. */
+export function waitsWithDrainsOf(from: Cell): readonly Wait[] {
   const waits = waitsOf(from);
   const roots = new Set(waits.filter((wait) => isForDrain(from, wait)).map(({ to }) => to));
-  return waits.concat([...roots].flatMap((root) => {
-    if (!known.has(root)) {
-      known.set(
-        root,
-        cellsOf({ runtime: root.runtime, root }, isWaiting).map((to) => new EndWait(to)),
-      );
-    }
-    return known.get(root)!;
-  }));
+  if (roots.size === 0) return waits;
+  const senders = new Set<Cell>();
+  for (let tell = from.mailbox.senderQueueIfAny?.first; tell !== undefined; tell = tell.next) {
+    if (!isReleasable(tell) || !tell.isForRoom) continue;
+    for (let at = tell.from; at !== undefined; at = at.parent) if (roots.has(at)) senders.add(tell.from!);
+  }
+  return [...waits, ...Array.from(senders, (sender) => new EndWait(sender))];
 }
