@@ -40,6 +40,8 @@ const PARTS: readonly PagePart[] = [
       "javascript.builtins.Symbol.asyncDispose": ["src/actor/system.ts"],
       // This closes a connection of a Deno listener, which a page does not have.
       "javascript.builtins.Promise.try": ["src/actor/runtime/running/stream_pump.ts"],
+      // `registerClass` needs the table of the built-in classes, but ordinary actors encode no value.
+      "javascript.builtins.Uint8Array.toBase64": ["src/values/built_ins.ts"],
       // Only a byte stream gets here, which a browser without these cannot create.
       "api.ReadableByteStreamController.byobRequest": ["src/actor/runtime/sending/streams_in_reply.ts"],
       "api.ReadableStreamBYOBRequest.respond": ["src/actor/runtime/sending/streams_in_reply.ts"],
