@@ -5,7 +5,7 @@
 
 import type { Cell } from "../life/cell.ts";
 import { isWithin } from "../life/finishing.ts";
-import { isReleasable, type Wait, waitsOf } from "./waits.ts";
+import { type Wait, waitsOf } from "./waits.ts";
 
 /** A wait for the end of `to`. */
 export class EndWait implements Wait {
@@ -32,8 +32,12 @@ export function waitsWithDrainsOf(from: Cell): readonly Wait[] {
   const roots = new Set(waits.filter((wait) => isForDrain(from, wait)).map(({ to }) => to));
   if (roots.size === 0) return waits;
   const senders = new Set<Cell>();
-  for (let tell = from.mailbox.senderQueueIfAny?.first; tell !== undefined; tell = tell.next) {
-    if (!isReleasable(tell) || !tell.isForRoom) continue;
+  // Stop at the oldest waiting sender, because thousands of released tells may be ahead of it.
+  let left = from.mailbox.waiting;
+  for (let tell = from.mailbox.senderQueueIfAny?.last; tell !== undefined && left > 0; tell = tell.previous) {
+    if (tell.isDone || tell.isTurn) continue;
+    left--;
+    if (!tell.isForRoom) continue;
     for (let at = tell.from; at !== undefined; at = at.parent) if (roots.has(at)) senders.add(tell.from!);
   }
   return [...waits, ...Array.from(senders, (sender) => new EndWait(sender))];

@@ -683,3 +683,14 @@ test("a handler that begins its own parent's drain leaves a sibling's tells thei
   assertEquals(family.results, ["sent"]);
   await family.clock.advance(1_000);
 });
+
+test("a handler that awaits a drain leaves the tells of actors outside of it their backpressure", async () => {
+  await using family = new Family();
+  await family.start({ drained: {}, other: {} });
+  await family.run("drained", () => family.pause(1_000));
+  await family.run("parent", (ctx) => ctx.system.stop(family.addrs.get("drained")!, { drain: true }));
+  await family.run("other", () => family.tell("parent", 20));
+  await family.clock.advance(500);
+  assertEquals(family.results, ["sent"]);
+  await family.clock.advance(1_000);
+});
