@@ -664,7 +664,8 @@ test("a handler that awaits its child's drain releases a grandchild's tells to i
 test("a grandchild's tells are also released if they begin during the drain that their receiver awaits", async () => {
   await using family = new Family();
   await family.start({ middle: { script: parentOf([], family.addrs, childrenOf(3)) } });
-  for (const n of upTo(3)) await family.run(`child${n}`, () => family.pause(10).then(() => family.tell("parent", 5)));
+  const tellSoon = () => family.pause(10).then(() => family.tell("parent", 5, { timeout: 1_000 }));
+  for (const n of upTo(3)) await family.run(`child${n}`, tellSoon);
   await family.run("parent", (ctx) => ctx.system.stop(family.addrs.get("middle")!, { drain: true }));
   await family.clock.advance(10);
   assertEquals(family.handled.length, 15);
