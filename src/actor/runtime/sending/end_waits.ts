@@ -26,7 +26,7 @@ export function isForDrain(from: Cell, wait: Wait): boolean {
   return wait instanceof EndWait && !wait.to.isStopping && !isWithin(wait.to, from);
 }
 
-/** The waits of a handler, and one for each actor that holds up an awaited drain with a tell to that handler's actor. */
+/** The waits of a handler, and one for each sender to its actor that holds up a drain which it awaits. */
 export function waitsWithDrainsOf(from: Cell): readonly Wait[] {
   const waits = waitsOf(from);
   const roots = new Set(waits.filter((wait) => isForDrain(from, wait)).map(({ to }) => to));
