@@ -695,3 +695,19 @@ test("a handler that awaits a drain leaves the tells of actors outside of it the
   assertEquals(family.results, ["sent"]);
   await family.clock.advance(1_000);
 });
+
+test("a grandchild's ask to a handler that has begun a drain is not taken for a cycle", async () => {
+  await using family = new Family();
+  await family.start({ middle: { script: parentOf([], family.addrs, childrenOf(1)) } });
+  await family.run("parent", async (ctx) => {
+    await family.pause(10);
+    ctx.system.stop(family.addrs.get("middle")!, { drain: true });
+    await family.pause(1_000);
+  });
+  await family.run("parent", () => {});
+  let text = "";
+  const askParent = () => family.addrs.get("parent")!.send(nothing, { timeout: 100 });
+  await family.run("child0", () => askParent().catch((error) => text = error.message));
+  await family.clock.advance(2_000);
+  assertEquals([text.includes("within 100 ms"), text.includes("cycle")], [true, false], text);
+});
