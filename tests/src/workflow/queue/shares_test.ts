@@ -69,7 +69,7 @@ test("groups whose steps hang delay no other group", () => {
 });
 
 test("a queue without a concurrency lets a bounded number of jobs work", () =>
-  new Meter().live({}, async (entities, clock) => {
+  new Meter().live({ groupConcurrency: 5_000 }, async (entities, clock) => {
     await startJobs(entities, { all: JOBS_PER_WORKER + 1 });
     await clock.advance(10);
     assertEquals((await entities.queue(Jobs)).waiting, 1);
