@@ -79,6 +79,9 @@ export function takesFields(actor: object): boolean {
 export function callMethod(this: object, message: AnyMessage, context: unknown): unknown {
   const { type, ...fields } = message;
   const method = (this as Record<string, (fields: object | undefined, context: unknown) => unknown>)[type]!;
+  if (isGenerator(method)) {
+    throw new TypeError(`Cannot call "${type}": a generator would run outside of its actor. Return a replyStream()`);
+  }
   const prototype = Object.getPrototypeOf(message);
   // protobufjs keeps the defaults of fields on the prototype.
   if (prototype !== Object.prototype) Object.setPrototypeOf(fields, prototype);
@@ -95,6 +98,11 @@ interface MethodOrSpy {
 /** Whether a method declares a parameter that has no default value. */
 function requiresArgument(method: MethodOrSpy): boolean {
   return method.length > 0 || (method.original?.length ?? 0) > 0;
+}
+
+function isGenerator(method: object): boolean {
+  const tag = (method as { [Symbol.toStringTag]?: string })[Symbol.toStringTag];
+  return tag === "AsyncGeneratorFunction" || tag === "GeneratorFunction";
 }
 
 function hasFields(fields: object): boolean {
