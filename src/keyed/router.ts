@@ -29,6 +29,14 @@ export interface KeyedContext {
   readonly emit: (event: DurableEvent) => void;
   readonly eventLoop: EventLoop;
   readonly deadline: CloseDeadline;
+  /** The stages of a close that involve the ordinary actors. */
+  readonly closing: {
+    /** Lets the keys and durable actors of the kinds that stay finish their work together with the ordinary actors. */
+    drainTogether(stays: (kind: string) => boolean): Promise<boolean> | undefined;
+    /** Whether a shutdown has `stopped` hooks of ordinary actors to run, which may save to durable actors. */
+    readonly hasHooks: boolean;
+    runHooks(): Promise<unknown>;
+  };
   /** The subscriptions to actors' changes, which are closed after the actors have stopped. */
   readonly feeds: { close(): void };
   /** The hooks of the features that higher layers build on the actors. */
@@ -67,6 +75,8 @@ export interface KeyedRouter extends OperationRoutes {
   shardOf(entityId: string): string;
   /** Whether another node can take the shards of a kind. */
   hasSuccessor?(kind: string): boolean;
+  /** Resolves, after this process's own `work`, when no other closing node needs it as a host. */
+  awaitTurn?(work: Promise<unknown> | undefined): Promise<void> | undefined;
   /** Drains the actors, and resolves when they have stopped. */
   close(): Promise<void>;
 }

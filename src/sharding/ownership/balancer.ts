@@ -123,7 +123,8 @@ export class Balancer<O extends Ownership = Ownership> {
       .map(({ drained }) => drained);
     for (const name of moving) this.#moveAway(name);
     const actors = () => [...this.retiring].flatMap((name) => this.#actorsOf(name));
-    return retire(context, { actors, moves, shutOut });
+    const staying = new Set(hosted.keys().filter((name) => !this.hasSuccessor(name)));
+    return retire(context, { actors, stays: (name) => staying.has(name), moves, shutOut });
   }
 
   /** Moves all shards. The ownership ends only afterwards, or other nodes would start actors that still run here. */

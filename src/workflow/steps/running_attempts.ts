@@ -113,6 +113,6 @@ export class RunningAttempts {
 }
 
 /** The name of a step without its numbers, which differ in a loop. */
-function baseNameOf(step: string): string {
+export function baseNameOf(step: string): string {
   return step.replace(/#?\d+/g, "");
 }
