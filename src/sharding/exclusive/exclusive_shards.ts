@@ -230,6 +230,8 @@ export class ExclusiveShards {
         return this.#periods.get(request.id)?.closed?.keys(request);
       case "ends":
         return this.#periods.get(request.id)?.closed?.ends(request);
+      case "tells":
+        return this.#periods.get(request.id)?.closed?.tells(request);
       case "states":
         return this.#wantsStates(request.term, request.hasHeir);
       default:

@@ -45,13 +45,15 @@ export interface Successor extends PeriodRef {
    * current only if that is its own epoch.
    */
   readonly previousEpoch?: number | undefined;
+  /** What the period takes over. Without it, the period is of an earlier release, which takes only states. */
+  readonly takes?: "tells" | "states and tells";
 }
 
 /** Asks for a page of a closed period's list. `after` counts the entries that have arrived, and acknowledges them. */
 export interface PageRequest {
   readonly id: string;
   readonly after: number;
-  /** Set if the sender has the option `handover`. */
+  /** An earlier release sets it only with the option `handover`. */
   readonly from?: Successor | undefined;
 }
 
@@ -64,6 +66,8 @@ export type PeriodRequest =
   | { readonly about: "keys" } & PageRequest
   /** Which of those keys have no actor any more? The response waits briefly for the first such key. */
   | { readonly about: "ends" } & PageRequest
+  /** Which tells has an ended key left? `after` counts characters, and an empty page is the last. */
+  | { readonly about: "tells"; readonly entityId: string } & PageRequest
   /**
    * Is the receiver collecting the states of the sender's closed period (`term`), or will it? `hasHeir` says whether
    * that period already has a successor.
@@ -76,6 +80,7 @@ export interface PeriodResponses {
   readonly unused: undefined;
   readonly keys: { readonly entityIds: readonly string[]; readonly total: number; readonly isHeir: boolean };
   readonly ends: readonly EndedKey[];
+  readonly tells: string;
   readonly states: boolean;
 }
 
@@ -101,4 +106,7 @@ export interface OwnedShards {
 export interface EndedKey {
   readonly entityId: string;
   readonly state?: string | undefined;
+  readonly hasTells?: true;
+  /** Set if the key has not ended, and its handler stands still. It may wait for a sender to the key's next actor. */
+  readonly isStuck?: true;
 }

@@ -82,7 +82,7 @@ Deno.test("the checkers have only the excuses that are counted here", () => {
     ends: 4,
     local: 5,
     members: 5,
-    messages: 11,
+    messages: 10,
     pages: 4,
     queues: 0,
     repairs: 2,

@@ -61,7 +61,13 @@ testWithStore("a host asks an earlier term for its holdings, keys and ends, and 
   });
   assertEquals(await fleet.read(await fleet.start("host", HANDOVER), ["a"]), ["x"]);
   await fleet.sim.advance(100);
-  const from = { node: "host", id: received[1]!.question.from.id, index: 0, previousEpoch: 1 };
+  const from = {
+    node: "host",
+    id: received[1]!.question.from.id,
+    index: 0,
+    previousEpoch: 1,
+    takes: "states and tells",
+  };
   const questions = [
     { about: "holdings" },
     { about: "keys", id: "earlier", after: 0, from },
