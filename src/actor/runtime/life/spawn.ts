@@ -13,6 +13,8 @@ import { checkNumber } from "../../../base/options/check_number.ts";
 import { refuseUnknown } from "../../../base/options/check_options.ts";
 import { SPAWN_OPTIONS } from "../../known_options.ts";
 import type { Runtime } from "./runtime.ts";
+import { noteContact } from "../sending/contacts.ts";
+import { currentSender } from "../sending/sender.ts";
 
 /** Creates a cell among its siblings. */
 export function spawnCell(
@@ -36,6 +38,8 @@ export function spawnCell(
   }
   const cell = new Cell(runtime, parent, factory, options);
   siblings.add(cell, options.name);
+  const spawner = currentSender();
+  if (spawner !== undefined) noteContact(spawner, cell);
   cell.begin();
   return cell;
 }
