@@ -39,6 +39,8 @@ export class ExclusiveShards {
   readonly #periods: Map<string, OwnershipPeriod> = new Map();
   /** For each shard that is being opened, what the shard waits for, according to the last poll of the members. */
   readonly #waitReasons: Map<number, string> = new Map();
+  /** The shards among those whose wait was explained to a sender. */
+  readonly #explained: Set<number> = new Set();
   /** With a store, the epoch of each shard that is being opened. */
   readonly #openingEpochs: Map<number, number> = new Map();
   /**
@@ -60,7 +62,8 @@ export class ExclusiveShards {
   async take(index: number, lease: ShardLease): Promise<LocalShard | OwnedElsewhere> {
     this.#waitReasons.set(index, "the answers of the other hosts");
     if (lease.epoch !== undefined) this.#openingEpochs.set(index, lease.epoch);
-    const logTimer = logWhileStuck(this.#options.context, this.#hostedKind.name, () => this.#waitReasonOf(index));
+    const describeWait = () => this.#isAwaited(index) ? this.#waitReasonOf(index) : undefined;
+    const logTimer = logWhileStuck(this.#options.context, this.#hostedKind.name, describeWait);
     try {
       // The first claim of a shard has no predecessor.
       const ownedShards = lease.epoch === 1 ? [] : await this.#pollUntilFree(index);
@@ -69,6 +72,7 @@ export class ExclusiveShards {
     } finally {
       logTimer.cancel();
       this.#waitReasons.delete(index);
+      this.#explained.delete(index);
       this.#openingEpochs.delete(index);
     }
     // An unexplained epoch makes the states of earlier periods outdated, and this node may be gone before the next
@@ -81,6 +85,7 @@ export class ExclusiveShards {
   /** Says what a shard waits for, if it is being opened. */
   blockingReason(index: number): string | undefined {
     if (!this.#waitReasons.has(index)) return undefined;
+    this.#explained.add(index);
     return `The actor's shard waits on the node ${this.#options.peers.self} for ${this.#waitReasonOf(index)}`;
   }
 
@@ -283,6 +288,12 @@ export class ExclusiveShards {
     const isUnused = this.#periods.values().some((period) => period.ref.index === index && period.isUnused);
     if (isUnused) this.#giveUpShard(index);
     return isUnused;
+  }
+
+  /** Whether a message or a singleton waits for a shard that is being opened. */
+  #isAwaited(index: number): boolean {
+    return this.#explained.has(index) || this.#placedKind.hasQueued(index) ||
+      this.#hostedKind.always.some((key) => shardOf(key, this.#options.shards) === index);
   }
 
   #waitReasonOf(index: number): string {

@@ -12,6 +12,8 @@ export interface PlacedKind {
   readonly assignedNodes: readonly string[];
   /** The time since the set of hosting nodes last changed. */
   readonly stableMs: number;
+  /** Whether messages of this node wait for a shard. */
+  hasQueued(index: number): boolean;
   /** Returns the known or assigned owner of a shard. */
   nodeOf(index: number): string | undefined;
 }
