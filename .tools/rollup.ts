@@ -6,7 +6,7 @@
  */
 
 /** It is not in deno.json or its lock, so that users of the sources do not download it. Run with `--no-lock`. */
-const TOOL = "npm:@rollup/wasm-node@4.69.3";
+const TOOL = "npm:@rollup/wasm-node@5.2.1";
 
 /** What is used of a bundle. */
 interface Bundle {

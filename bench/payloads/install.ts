@@ -9,7 +9,7 @@ import { DENO, Project, type Runtime } from "../../tests/runtimes/project.ts";
 
 export const ON_DENO: Runtime = { ...DENO, run: "deno run --quiet --allow-all" };
 
-const PEER_PACKAGES = "@grpc/grpc-js@1.14.7 capnweb@0.12.0 piscina@5.4.0 ws@8.23.4";
+const PEER_PACKAGES = "@grpc/grpc-js@1.14.7 capnweb@0.13.1 piscina@5.4.0 ws@8.23.4";
 const THIS_CHECKOUT = fileURLToPath(new URL("../../", import.meta.url));
 
 /** Installs the package of a checkout beside the peers and this folder's files, and returns the folder. */

@@ -34,7 +34,7 @@ export async function testGateway(project: Project): Promise<void> {
   const server = { "Deno": "deno.ts", "Node.js": "node.ts", "Bun": "bun.ts" }[name];
   const main = `import "./${server}";\nsetTimeout(() => console.log("serving"), 100);`;
   await project.write({ ...Object.fromEntries(files), ...YOURS, "main.ts": main });
-  await project.sh(`${name === "Bun" ? "bun add" : "npm install"} zod@4.6.7 typescript ${TYPES[name]}`);
+  await project.sh(`${name === "Bun" ? "bun add" : "npm install"} zod@4.7.4 typescript ${TYPES[name]}`);
   const flags = `--noEmit --strict --skipLibCheck --module preserve --target esnext --allowImportingTsExtensions`;
   const tsc = `npx tsc --ignoreConfig ${flags} --types ${name === "Bun" ? "bun" : "node"}`;
   await project.sh(`${name === "Deno" ? "deno check" : tsc} page.ts ${server}`);

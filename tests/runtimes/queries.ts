@@ -4,7 +4,7 @@ import { assertEquals } from "@std/assert";
 import { blocks, read, TSCONFIG } from "./pages.ts";
 import type { Project } from "./project.ts";
 
-const PACKAGES = "@prisma/orm-postgres@8.0.1 @supabase/postgrest-js@2.109.0 pg@8.23.1 typescript @types/node";
+const PACKAGES = "@prisma/orm-postgres@8.1.0 @supabase/postgrest-js@2.121.0 pg@8.23.1 typescript @types/node";
 
 const program = (database: string, steps: string) => `
 import { Rejection } from "@cinema/cinema";

@@ -6,12 +6,12 @@ import { BUN, NODE, Project } from "./project.ts";
 /** The packages of each SDK. SDK 2 accepts no API after 1.9, and SDK 3 none before 1.10. */
 const SDKS = {
   "SDK 2": "@opentelemetry/sdk-node@0.223.3 @opentelemetry/sdk-metrics@2.12.2",
-  "SDK 3": "@opentelemetry/sdk-node@0.302.0 @opentelemetry/sdk-metrics@3.1.2",
+  "SDK 3": "@opentelemetry/sdk-node@0.303.0 @opentelemetry/sdk-metrics@3.2.0",
 };
 
 const INSTALLERS = {
   npm: { runtime: NODE, add: "npm install" },
-  pnpm: { runtime: NODE, add: "npx --yes pnpm@12.31.0 add --ignore-scripts" },
+  pnpm: { runtime: NODE, add: "npx --yes pnpm@12.32.0 add --ignore-scripts" },
   Bun: { runtime: BUN, add: "bun add" },
 };
 

@@ -9,10 +9,10 @@ import type { Project } from "./project.ts";
 const RESULT = "1 2 hello";
 
 const ESBUILD = "esbuild@0.28.2";
-const WEBPACK = "webpack@5.114.2 webpack-cli@7.3.3";
+const WEBPACK = "webpack@5.114.6 webpack-cli@8.1.2";
 
 const PACKAGES = [
-  "tsx@4.23.16",
+  "tsx@4.23.18",
   "jest@30.5.2",
   "jest-environment-jsdom@30.5.2",
   "vitest@5.1.2",

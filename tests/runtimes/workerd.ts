@@ -10,7 +10,7 @@ import { CHECKS } from "./workerd/checks.ts";
 import { openGateway } from "./workerd/gateway.ts";
 import { upgradeOnDeno } from "../support/deno_upgrade.ts";
 
-const PACKAGES = "workerd@1.20261217.1 esbuild";
+const PACKAGES = "workerd@1.20270101.1 esbuild";
 
 /** The later compatibility date turns Node.js compatibility on. */
 const DATES = { "with Node.js compatibility": "2026-12-01", "without Node.js compatibility": "2026-06-01" };

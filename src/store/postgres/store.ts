@@ -85,7 +85,7 @@ export class PostgresStore implements Store {
    * @example
    * ```ts ignore
    * import process from "node:process";
-   * import postgres from "npm:postgres@^4.3.0";
+   * import postgres from "npm:postgres@^4.4.0";
    * import { ActorSystem } from "@cinema/cinema";
    * import { Entities, PostgresStore } from "@cinema/cinema/durable";
    *
@@ -149,7 +149,7 @@ export class PostgresStore implements Store {
    * @example
    * ```ts ignore
    * import process from "node:process";
-   * import postgres from "npm:postgres@^4.3.0";
+   * import postgres from "npm:postgres@^4.4.0";
    * import { PostgresStore } from "@cinema/cinema/durable";
    *
    * // On Deno, use DENO_CERT and sslmode=verify-full instead of sslrootcert.
@@ -178,7 +178,7 @@ export class PostgresStore implements Store {
    * @example
    * ```ts ignore
    * import process from "node:process";
-   * import postgres from "npm:postgres@^4.3.0";
+   * import postgres from "npm:postgres@^4.4.0";
    * import { PostgresStore, SqliteStore } from "@cinema/cinema/durable";
    *
    * // On Deno, use DENO_CERT and sslmode=verify-full instead of sslrootcert.
@@ -214,7 +214,7 @@ export class PostgresStore implements Store {
    * @example
    * ```ts ignore
    * import process from "node:process";
-   * import postgres from "npm:postgres@^4.3.0";
+   * import postgres from "npm:postgres@^4.4.0";
    * import { PostgresStore } from "@cinema/cinema/durable";
    *
    * // On Deno, use DENO_CERT and sslmode=verify-full instead of sslrootcert.
@@ -236,7 +236,7 @@ export class PostgresStore implements Store {
    * @example
    * ```ts ignore
    * import process from "node:process";
-   * import postgres from "npm:postgres@^4.3.0";
+   * import postgres from "npm:postgres@^4.4.0";
    * import { PostgresStore } from "@cinema/cinema/durable";
    *
    * // On Deno, use DENO_CERT and sslmode=verify-full instead of sslrootcert.
