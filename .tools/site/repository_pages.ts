@@ -7,7 +7,6 @@
 
 import { readdir } from "node:fs/promises";
 import { join, relative, sep } from "node:path";
-// @ts-types="@types/markdown-it"
 import MarkdownIt from "markdown-it";
 import { ROOT } from "../lint/source_tree.ts";
 import { anchorOf } from "./manual.ts";
