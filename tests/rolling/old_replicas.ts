@@ -1,12 +1,12 @@
 /**
- * Real replicas of the latest release and of this checkout replace each other, and refuse each other's calls while both
+ * Real replicas of the latest release and of this checkout replace each other, and answer each other's calls while both
  * run. Those of an earlier format never share a store with this checkout. The workflows of both continue. It is a part
  * of `deno task test:slow rolling`, and runs itself in the released commits.
  *
  * @module
  */
 
-import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import { ActorSystem, setLogger } from "@cinema/cinema";
 import { Caller, Entities, PostgresStore, StoreError } from "@cinema/cinema/durable";
@@ -101,14 +101,13 @@ async function checkSharedStore(cwd: string): Promise<void> {
   await askAll(caller, "start", batch(200));
 
   const current = stack.use(await openHost(server.url));
-  const results = await Promise.allSettled(batch(0).map((key) => current.at(Orders, key).status()));
-  const errors = results.flatMap((result) => result.status === "rejected" ? [result.reason] : []);
   assertEquals(current.node!.members.length, 2);
-  assertGreater(errors.length, 0);
-  for (const error of errors) assertMatch(`${error} (${error.cause})`, /runs an older release/);
+  for (const key of batch(0)) await assertContinues(current, key);
+  for (const key of batch(300)) await current.at(Orders, key).start(Number(key));
+  await askAll(old, "post", batch(300));
   assertEquals(await old.ask("close"), "ok");
   for (const key of batch(400)) await current.at(Orders, key).start(Number(key));
-  for (const key of [...batch(0), ...batch(100), ...batch(200)]) await assertContinues(current, key);
+  for (const key of [...batch(100), ...batch(200)]) await assertContinues(current, key);
   await askAll(caller, "result", batch(200));
 
   await current.close();
