@@ -37,6 +37,10 @@ Deno.test("causeOf() keeps error codes and masks ids that resemble them", () => 
     "The service has answered with 422": "The service has answered with 422",
     "Cannot send to zoë.o'neil+shop@example.com: HTTP 503": "Cannot send to #: HTTP 503",
     "SQLSTATE 40P01 in tx-17": "SQLSTATE 40P01 in #",
+    "getaddrinfo ENOTFOUND mx1.müller-bau.de": "getaddrinfo ENOTFOUND #",
+    "error sending request for url (https://acme.io/hook): dns error":
+      "error sending request for url (https://#/hook): dns error",
+    "order.items is not iterable": "order.items is not iterable",
     "error 4711, code 404-a, zip code 50667": "error #, code #, zip code #",
   };
   for (const [error, cause] of Object.entries(causes)) assertEquals(causeOf(error), cause);
