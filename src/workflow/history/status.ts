@@ -36,6 +36,7 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
     ...optional("version", version === undefined || version === 0 ? undefined : `${version}`),
     ...hasEnded ? {} : { ...optional("waits", waits), ...optional("since", since), ...optional("until", until) },
     ...optional("irreversibleStep", irreversibleMarkOf(summary)?.step),
+    ...optional("isCancelPending", isCancelPending(summary, hold) || undefined),
     ...optional("isPaused", isPaused(summary) || undefined),
     ...optional("isTerminated", isTerminated(summary) || undefined),
     ...optional("parent", summary.parent),
@@ -58,6 +59,11 @@ export function statusKindOf(lifecycle: Lifecycle, held: Hold | undefined): Work
     case "ended":
       return outcomeOf(lifecycle)?.refusal === undefined ? "done" : "undone";
   }
+}
+
+/** Whether a workflow was cancelled, which its status hides because it is held. */
+export function isCancelPending(lifecycle: Lifecycle, held: Hold | undefined): boolean {
+  return held !== undefined && cancelReasonOf(lifecycle) !== undefined;
 }
 
 function rejectionTextOf(summary: Summary): string | undefined {
