@@ -14,7 +14,8 @@ import type { AnyMessage } from "./message.ts";
  *   cancelled counts while the other node's event loop is blocked;
  * - `{ key }`: the same worker for the same key, so that messages with one key keep their order. When a worker ends, or
  *   joins or leaves a cluster's group, only its keys move. In a list, keys belong to the workers' ids, whatever their
- *   order. If `key` throws or does not return a string, the message is refused.
+ *   order; a local worker without a name is known by its place in its first pool. If `key` throws or does not return a
+ *   string, the message is refused.
  *
  * The first two skip a worker that is known to be unable to answer, while another can.
  *

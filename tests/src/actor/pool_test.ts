@@ -107,6 +107,52 @@ Deno.test("a new keyed pool moves only the keys of a removed worker, and a names
   assertEquals(await ownersIn([...others, system.spawn(() => new Visits(), { name: "first" })]), before);
 });
 
+/** The position in `workers` of each user's worker. */
+async function placesIn(workers: VisitsRef[]): Promise<number[]> {
+  return (await ownersIn(workers)).map((id) => workers.findIndex((worker) => worker.id === id));
+}
+
+class Host extends MethodActor {
+  spawn({ name }: { name: string }, ctx: ContextOf<Host>): VisitsRef {
+    return ctx.spawnChild(() => new Visits(), { name });
+  }
+}
+
+const spawners: Record<string, (system: ActorSystem) => VisitsRef | Promise<VisitsRef>> = {
+  "unnamed workers": (system) => system.spawn(() => new Visits()),
+  "namesakes with unnamed parents": (system) => ask(system.spawn(() => new Host())).spawn({ name: "worker" }),
+};
+
+for (const [workers, spawn] of Object.entries(spawners)) {
+  const spawnFour = (system: ActorSystem) => Promise.all([1, 2, 3, 4].map(() => spawn(system)));
+
+  Deno.test(`a keyed pool gives ${workers} the same keys when they are spawned again`, async () => {
+    await using system = new ActorSystem();
+    assertEquals(await placesIn(await spawnFour(system)), await placesIn(await spawnFour(system)));
+  });
+
+  Deno.test(`among ${workers}, only a removed worker's keys move, and its replacement takes them`, async () => {
+    await using system = new ActorSystem();
+    const [first, removed, ...others] = await spawnFour(system);
+    const before = await ownersIn([first!, removed!, ...others]);
+    const without = await ownersIn([...others, first!]);
+    assertEquals(new Set(before.filter((id, n) => id !== without[n])), new Set([removed!.id]));
+    const replacement = await spawn(system);
+    const expected = before.map((id) => id === removed!.id ? replacement.id : id);
+    assertEquals(await ownersIn([replacement, ...others, first!]), expected);
+  });
+}
+
+Deno.test("a keyed pool gives pools of unnamed workers the same keys when they are spawned again", async () => {
+  await using system = new ActorSystem();
+  async function places(): Promise<number[]> {
+    const workers = [1, 2, 3, 4].map(() => system.spawn(() => new Visits()));
+    const owners = await ownersIn(workers.map((worker) => pool([worker])));
+    return owners.map((id) => workers.findIndex((worker) => worker.id === id));
+  }
+  assertEquals(await places(), await places());
+});
+
 Deno.test("nested keyed pools use all workers, and so does a keyed pool of addresses with one id", async () => {
   await using system = new ActorSystem();
   const spawnFour = () => [1, 2, 3, 4].map(() => system.spawn(() => new Visits()));
