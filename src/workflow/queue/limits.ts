@@ -32,8 +32,8 @@ export const READ_AHEAD = { lines: 32, jobs: 31 } as const;
 export const SWEEP_PAUSE_MS = 100;
 
 /**
- * The default `concurrency`, for each worker without `maxSteps`. It bounds the memory of a hanging service's jobs, and
- * is high enough that hundreds of groups can hang without delaying the others.
+ * The default `concurrency` of a queue with another limit or a rate, for each worker without `maxSteps`. It bounds the
+ * memory of a hanging service's jobs, and is high enough that hundreds of groups can hang without delaying the others.
  */
 export const JOBS_PER_WORKER = 1_000;
 

@@ -46,7 +46,7 @@ export interface QueueOptions<I> {
    *   again only for a retry.
    * - If you add the option to a queue, the workflows that are working continue until they next wait.
    *
-   * @default {1,000 for each worker, or its `maxSteps`}
+   * @default {for each worker, its `maxSteps` or 100; 1,000 with another limit or a rate}
    */
   readonly concurrency?: number | undefined;
   /**

@@ -1,51 +1,61 @@
 /**
- * The permits of one job of a queue without `maxSteps`. It has one of its own, so that it never waits for other jobs.
- * Its further steps share the permits of the kind's fan-outs.
+ * Bounds the fan-outs of a queue without `maxSteps`. Each job has one permit of its own, so that it never waits for
+ * the steps of other jobs. Its further steps share the permits of the kind's fan-outs.
  * @module
  */
 
 import type { Semaphore, SemaphoreWaiter } from "../../base/waiting/semaphore.ts";
 import type { PermitRank, StepPermits } from "./step_permits.ts";
 
-/** What an attempt needs of its permits. */
+/** The permits as an attempt uses them: those of its job, or the {@linkcode StepPermits} of its kind. */
 export type Permits = Pick<JobPermits, "request" | "acquire" | "leave" | "release">;
 
+/** The permits of one job. Of its running attempts, all but one hold a shared permit. */
 export class JobPermits {
-  /** Has no limit, and only counts. */
-  readonly #all: StepPermits;
+  /** The kind's permits have no limit, and only count the attempts. */
+  readonly #ofKind: StepPermits;
   readonly #shared: Semaphore;
+  /** The attempts that wait for a shared permit, or have just been granted one, in their order. */
   #waiters: Set<SemaphoreWaiter> | undefined;
-  /** The running and the waiting attempts. */
+  /** The number of running and waiting attempts. */
   #size = 0;
 
-  constructor(all: StepPermits, shared: Semaphore) {
-    this.#all = all;
+  constructor(ofKind: StepPermits, shared: Semaphore) {
+    this.#ofKind = ofKind;
     this.#shared = shared;
   }
 
+  /** See {@linkcode StepPermits.request}. The caller passes a waiter to `leave`, also after the grant. */
   request(rank: PermitRank, task: object): SemaphoreWaiter | undefined {
-    this.#all.request(rank, task);
-    const waiter = this.#size++ === 0 ? undefined : this.#shared.enter();
+    this.#ofKind.request(rank, task);
+    this.#size++;
+    const waiter = this.#size === 1 ? undefined : this.#shared.enter();
     if (waiter !== undefined) (this.#waiters ??= new Set()).add(waiter);
     return waiter;
   }
 
+  /** See {@linkcode StepPermits.acquire}. */
   acquire(): Promise<void> | undefined {
     const waiter = this.request("begun", this);
-    return waiter?.granted.then(() => void this.leave(waiter, this));
+    return waiter?.granted.then(() => {
+      this.leave(waiter, this);
+    });
   }
 
+  /** See {@linkcode Semaphore.leave}. */
   leave(waiter: SemaphoreWaiter, task: object): boolean {
-    this.#waiters!.delete(waiter);
+    this.#waiters?.delete(waiter);
     if (!this.#shared.leave(waiter)) return false;
     this.#size--;
-    this.#all.release(task);
+    this.#ofKind.release(task);
     return true;
   }
 
+  /** Releases the permit of `task`. If that was the job's own, the job's first waiting attempt gets it. */
   release(task: object): void {
-    this.#all.release(task);
-    if (--this.#size === 0) return;
+    this.#ofKind.release(task);
+    this.#size--;
+    if (this.#size === 0) return;
     if (this.#size === this.#waiters?.size) this.#shared.admit(this.#waiters.values().next().value!);
     this.#shared.release();
   }
