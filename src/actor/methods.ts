@@ -257,7 +257,10 @@ export interface MethodReply<F, Link = object> extends AnyMessage {
         : false
         : false) extends true ? "its second parameter is the context: put options into the first"
         : F extends (...args: never) => infer R
-          ? Awaited<R> extends infer V ? V extends LateReply<infer L> ? L : V : never
+          ? R extends Generator<unknown, unknown, never> | AsyncGenerator<unknown, unknown, never>
+            ? "a generator method would run outside of its actor: return a replyStream() from a plain method"
+          : Awaited<R> extends infer V ? V extends LateReply<infer L> ? L : V
+          : never
         : never,
       Link
     >

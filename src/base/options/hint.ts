@@ -1,5 +1,5 @@
 /**
- * Hints for common API mistakes, shown in compiler errors and runtime errors.
+ * Hints for common API mistakes, shown in compiler errors.
  * @module
  */
 
@@ -19,10 +19,3 @@ export interface CompilerHint<_Text extends string> {}
 export type NoOptions =
   | { readonly [K in "timeout" | "signal"]?: `options go with each call: .method(fields, { ${K} })` }
   | PropertyKey;
-
-/** Appended to the error for a message without a handler, if its name suggests that the caller meant Cinema's call. */
-export function unhandledHint(type: string): string {
-  if (type === "stop") return ". To stop an ordinary actor, call system.stop(address)";
-  if (type === "subscribe" || type === "follow") return `. To read a durable actor, call entities.${type}(Kind, key)`;
-  return "";
-}

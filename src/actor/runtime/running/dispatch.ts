@@ -42,11 +42,8 @@ const recent = { last: "", beforeLast: "" };
  */
 export function handlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
   const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
-  return typeof handler !== "function"
-    ? catchAllOf(actor)
-    : (actor as Marked)["~takesFields"]
-    ? callMethod
-    : handler as AnyHandler;
+  if (typeof handler !== "function" || isGenerator(handler)) return catchAllOf(actor);
+  return (actor as Marked)["~takesFields"] ? callMethod : handler as AnyHandler;
 }
 
 /**
@@ -55,11 +52,25 @@ export function handlerOf(actor: AnyActor, type: string): AnyHandler | undefined
  */
 export function tellHandlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
   const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
-  return typeof handler !== "function"
-    ? catchAllOf(actor)
-    : (actor as Marked)["~takesFields"]
-    ? callMethod
-    : handler as AnyHandler;
+  if (typeof handler !== "function" || isGenerator(handler)) return catchAllOf(actor);
+  return (actor as Marked)["~takesFields"] ? callMethod : handler as AnyHandler;
+}
+
+/** Whether a member is a generator method. It handles no message, because its body would run after its turn. */
+export function isGenerator(member: unknown): boolean {
+  const tag = (member as { readonly [Symbol.toStringTag]?: string } | undefined)?.[Symbol.toStringTag];
+  return tag === "AsyncGeneratorFunction" || tag === "GeneratorFunction";
+}
+
+/** The text of the error for a message without a handler. `member` is what the actor has under that name. */
+export function whyUnhandled(target: string, type: string, member: unknown): string {
+  const refusal = `Cannot handle a message of type "${type}": ${target} has no handler for it`;
+  if (isGenerator(member)) {
+    return `${refusal}. A generator method would run outside of its actor: return a replyStream() from a plain method`;
+  }
+  if (type === "stop") return `${refusal}. To stop an ordinary actor, call system.stop(address)`;
+  if (type !== "subscribe" && type !== "follow") return refusal;
+  return `${refusal}. To read a durable actor, call entities.${type}(Kind, key)`;
 }
 
 /** Marks a class whose methods get the fields of a message without its `type`. */
@@ -79,9 +90,6 @@ export function takesFields(actor: object): boolean {
 export function callMethod(this: object, message: AnyMessage, context: unknown): unknown {
   const { type, ...fields } = message;
   const method = (this as Record<string, (fields: object | undefined, context: unknown) => unknown>)[type]!;
-  if (isGenerator(method)) {
-    throw new TypeError(`Cannot call "${type}": a generator would run outside of its actor. Return a replyStream()`);
-  }
   const prototype = Object.getPrototypeOf(message);
   // protobufjs keeps the defaults of fields on the prototype.
   if (prototype !== Object.prototype) Object.setPrototypeOf(fields, prototype);
@@ -98,11 +106,6 @@ interface MethodOrSpy {
 /** Whether a method declares a parameter that has no default value. */
 function requiresArgument(method: MethodOrSpy): boolean {
   return method.length > 0 || (method.original?.length ?? 0) > 0;
-}
-
-function isGenerator(method: object): boolean {
-  const tag = (method as { [Symbol.toStringTag]?: string })[Symbol.toStringTag];
-  return tag === "AsyncGeneratorFunction" || tag === "GeneratorFunction";
 }
 
 function hasFields(fields: object): boolean {

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { unhandledHint } from "../../../base/options/hint.ts";
+import { whyUnhandled } from "../../../actor/runtime/running/dispatch.ts";
 import { textOf } from "../../../base/data/error_text.ts";
 import type { AnyMessage } from "../../../actor/message.ts";
 import { type MessageError, MessageRefusedError, UnhandledMessageError } from "../../../actor/errors/message_errors.ts";
@@ -55,8 +55,7 @@ export function queryError(entityId: string, { type: messageType }: AnyMessage):
 }
 
 /** The error for a message that has no handler. */
-export function unhandledError(entityId: string, { type: messageType }: AnyMessage): MessageError {
+export function unhandledError(entityId: string, { type: messageType }: AnyMessage, method: unknown): MessageError {
   const target = `/${entityId}`;
-  const text = `Cannot handle a message of type "${messageType}": ${target} has no handler for it`;
-  return new UnhandledMessageError(text + unhandledHint(messageType), { target, messageType });
+  return new UnhandledMessageError(whyUnhandled(target, messageType, method), { target, messageType });
 }
