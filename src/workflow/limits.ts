@@ -189,7 +189,7 @@ export const QUEUE_POSITION_REUSES_MAX = 10;
 
 /**
  * The default `maxSteps`, which keeps thousands of workflows that wake together from overloading a service. With a
- * queue, it bounds only the fan-out of each workflow.
+ * queue, it bounds the fan-outs, and also the jobs of each worker if the queue sets no limit or rate.
  */
 export const STEPS_MAX = 100;
 
