@@ -23,6 +23,7 @@ const REPAIR_OPERATIONS: ReadonlySet<string> = new Set([
   "delete",
   "skip",
   "skipOnly",
+  "skipAsFailed",
   "retry",
   "move",
   "wake",

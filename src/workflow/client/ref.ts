@@ -18,11 +18,12 @@ import { throwCallError } from "../../keyed/attempt_scope.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
 import { decode, encodeMessage } from "../../keyed/value/storable.ts";
 import { checkSize, decodeValue, encodeValue, reasonOf } from "../../store/value/workflow_values.ts";
+import { isRejection } from "../../values/rejection.ts";
 import type { EarlyOptions, WorkflowRef } from "../api/kind.ts";
 import type { OutputOptions } from "../api/output.ts";
 import type { StepResult } from "../history/commands.ts";
 import { hasResult, outcomeOf } from "../history/lifecycle.ts";
-import { rejectionFrom } from "../history/refusal.ts";
+import { rejectionFrom, toStoredRejection } from "../history/refusal.ts";
 import type { Summary } from "../history/summary.ts";
 import type { RepairCondition } from "../index/condition.ts";
 import { WITH_PENDING_DETAILS } from "../index/pending_details.ts";
@@ -133,8 +134,7 @@ export function workflowRef(
       const move = { name: "move", version: checkKey(version), onlyIf } as const;
       const reply = await client.operate<boolean | string>(entityId, move);
       if (typeof reply === "string") throw new TypeError(`Cannot move /${entityId} to version "${version}": ${reply}`);
-      reportRepair("retry", true, { version });
-      return reply;
+      return reportRepair("retry", reply, { version });
     }),
     rerun: withCallErrors((misplaced?: unknown) => repair("rerun", misplaced)),
     terminate: withCallErrors(async (given, misplaced?: unknown) => {
@@ -145,8 +145,13 @@ export function workflowRef(
     }),
     skip: withCallErrors(async (step, given, options) => {
       refuseUnknown(KNOWN_OPTIONS.skip, options);
-      const result = encodeValue(given, "the result");
       const isUndo = options?.isUndo;
+      if (isRejection(given)) {
+        if (isUndo) throw new TypeError(`Cannot skip the undo of "${step}" with a Rejection: an undo cannot fail`);
+        const fail = { name: "skipAsFailed", step, refusal: toStoredRejection(given), onlyIf } as const;
+        return reportRepair("skip", await client.operate(entityId, fail), { step, rejection: fail.refusal.text });
+      }
+      const result = encodeValue(given, "the result");
       const isDone = await client.operate<boolean>(
         entityId,
         isUndo === undefined

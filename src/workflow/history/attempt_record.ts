@@ -34,6 +34,10 @@ export interface AttemptRecord {
   readonly changes?: readonly string[] | undefined;
   /** Why the task is held until `retry()` or `skip()`; see `AttemptSends.ambiguity`. */
   readonly ambiguity?: string | undefined;
+  /** Whether an operator has confirmed that each attempt repeats all its calls, which rules out an `ambiguity`. */
+  readonly repeatsCalls?: true | undefined;
+  /** The number of attempts that an operator has allowed an irreversible step, even if that exceeds its `tries`. */
+  readonly grantedTries?: number | undefined;
   /** How often each read of a durable actor was repeated with a new idempotency key. */
   readonly renewals?: Readonly<Record<string, number>> | undefined;
   /** What an attempt has last passed to `save`, encoded. */
@@ -64,6 +68,14 @@ export function taskKey(name: string, isUndo: boolean): string {
 /** Extracts the step's name from a {@linkcode taskKey}. */
 export function stepOfKey(key: string): string {
   return key.slice(key.indexOf(" ") + 1);
+}
+
+/** What an operator's `retry()` adds to a record, so that the holds of `steps/hold_causes.ts` end. */
+export function consentTo({ ambiguity, failures }: AttemptRecord, isIrreversible: boolean): AttemptRecord {
+  return {
+    ...ambiguity !== undefined && { repeatsCalls: true },
+    ...isIrreversible && failures !== undefined && { grantedTries: failures + 1 },
+  };
 }
 
 /** The latest failure among these attempts, if one has failed. */

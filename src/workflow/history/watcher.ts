@@ -24,8 +24,8 @@ export interface Watcher extends DurableAddress {
   readonly timeout?: number | undefined;
   /** Whether the watcher's `call` has an `undo`. */
   readonly hasUndo?: true | undefined;
-  /** Whether the watcher's `call` is irreversible. */
-  readonly isIrreversible?: true | undefined;
+  /** Whether the watcher's `call` is irreversible, and its failure could undo a step. */
+  readonly guardsUndos?: true | undefined;
   /** Identifies the watching workflow's run by its `runTimeOf`, if its key can run again. */
   readonly run?: number | undefined;
 }

@@ -11,6 +11,7 @@ import { readReceipt, type ReceiptIds } from "../../durable/repair/receipts.ts";
 import type { Operation } from "../../keyed/routes.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import { forkCalls } from "../code/fork_replay.ts";
+import type { StepResult } from "../history/commands.ts";
 import { repeatedSiblingsWarning } from "../history/fork_siblings.ts";
 import { RUNNING_SUMMARY } from "../history/summary.ts";
 import { type Version, versionNamed } from "../history/versions.ts";
@@ -32,13 +33,21 @@ import type { Workflows } from "./workflows.ts";
 const WAKE_TRIES_MAX = 20;
 
 /** The repairs that act on a workflow's run, and so go to the borrower of a lent job. */
-const RUN_REPAIRS: ReadonlySet<string> = new Set(["retry", "move", "skip", "skipOnly", "wake", "terminate"]);
+const RUN_REPAIRS: ReadonlySet<string> = new Set([
+  "retry",
+  "move",
+  "skip",
+  "skipOnly",
+  "skipAsFailed",
+  "wake",
+  "terminate",
+]);
 
 /** What `skip()` asks for. */
 interface SkipRequest extends Repair {
   readonly key: string;
   readonly name: string;
-  readonly value: string | undefined;
+  readonly outcome: StepResult;
   readonly isUndo: boolean | undefined;
   readonly receipts: ReceiptIds;
 }
@@ -164,10 +173,12 @@ export class OperationRunner {
         if (isTerminated && !host.isBorrowed(key)) await host.transactionCloser.closeBriefly(key);
         return isTerminated;
       }
+      case "skipAsFailed":
       case "skipOnly":
       case "skip": {
         const isUndo = "isUndo" in operation ? operation.isUndo : undefined;
-        const request = { key, name: operation.step, value: operation.result, isUndo, receipts, onlyIf };
+        const outcome = "refusal" in operation ? { refusal: operation.refusal } : { value: operation.result };
+        const request = { key, name: operation.step, outcome, isUndo, receipts, onlyIf };
         this.#repeatableSkips.add(request);
         return await this.#skip(request).finally(() => this.#repeatableSkips.delete(request));
       }
@@ -205,7 +216,7 @@ export class OperationRunner {
 
   /** Skips a step, an undo or a call. Returns whether the workflow was at it. */
   async #skip(request: SkipRequest, repeat?: SkipTarget): Promise<boolean> {
-    const { key, name, value, receipts, onlyIf } = request;
+    const { key, name, outcome, receipts, onlyIf } = request;
     const { isUndo } = repeat ?? request;
     // A postponed run has no tasks, so replace it.
     if (this.#runs.get(key)?.isPostponed) {
@@ -225,10 +236,10 @@ export class OperationRunner {
     this.#runs.unpark(key);
     const run = this.#runs.get(key);
     const check = onlyIf && (() => this.#runs.send(key, { type: "checkRepair", onlyIf }));
-    const result = await run?.skip(name, value, isUndo, receipts, repeat?.round, check) ?? false;
+    const result = await run?.skip(name, outcome, isUndo, receipts, repeat?.round, check) ?? false;
     if (result === true) return true;
     if (result === false) {
-      return !isUndo && await this.#runs.send(key, { type: "skipCall", name, value, receipts, onlyIf });
+      return !isUndo && await this.#runs.send(key, { type: "skipCall", name, ...outcome, receipts, onlyIf });
     }
     if (this.#host.isClosed || this.#runs.get(key) === run) throw result.error;
     // Another call, such as `retry()` or `terminate()`, has replaced the run. The repeat must not skip anything else,

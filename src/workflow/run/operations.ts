@@ -5,6 +5,7 @@
  */
 
 import type { ForkNote, ForkOrigin, ForkPage } from "../history/fork.ts";
+import type { StoredRejection } from "../history/refusal.ts";
 import type { RepairCondition } from "../index/condition.ts";
 import type { HistoryRange } from "../index/history_pages.ts";
 
@@ -32,6 +33,8 @@ type NamedOperation =
   | { readonly name: "noteFork"; readonly note: ForkNote; readonly endedAt: number | undefined }
   /** Skips only the step or only its undo. */
   | { readonly name: "skipOnly"; readonly step: string; readonly result: string | undefined; readonly isUndo: boolean }
+  /** Fails a step or a call with a rejection. */
+  | { readonly name: "skipAsFailed"; readonly step: string; readonly refusal: StoredRejection }
   /** Returns the name of the wait that it has ended, or `false`. */
   | { readonly name: "wake"; readonly wait: string | undefined }
   | { readonly name: "terminate"; readonly reason: string }

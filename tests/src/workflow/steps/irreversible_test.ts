@@ -235,8 +235,10 @@ test("a held irreversible step keeps the earlier steps from being undone, until 
 
 test("a step or a call is held if it is irreversible and has an undo, or a way to cut it short", async () => {
   const codes: Code[] = [
+    // @ts-expect-error: The types refuse it too.
     (_, { step }) => step("a", () => {}, { ...IRREVERSIBLE, undo() {} }),
     (_, { step }) => step("a", () => {}, { ...IRREVERSIBLE, abortOnCancel: true }),
+    // @ts-expect-error: The types refuse it too.
     (_, { call }) => call(Jobs, "b", 0, { ...IRREVERSIBLE, undo() {} }),
     (_, { call }) => call(Jobs, "b", 0, { ...IRREVERSIBLE, timeout: HOUR }),
   ];

@@ -46,7 +46,7 @@ const OCCURRENCES = {
   threw: { type: "threw", backoff: () => ms, now },
   threwLong: { type: "threw", backoff: () => retryAt, now },
   threwBad: { type: "threw", backoff: () => error, now },
-  failureStored: { type: "failureStored", now },
+  failureStored: { type: "failureStored", now, task: { step: "s", tries: {}, triesMax: 3, needsOutcome: false } },
   backoffEnded: { type: "backoffEnded" },
   gotTurn: { type: "gotTurn" },
   abortedAttemptsEnded: { type: "abortedAttemptsEnded", lateResult: undefined },
@@ -109,7 +109,7 @@ Deno.test("nextState() follows the transition table of a step's states", { permi
 });
 
 Deno.test("firstState() derives a step's initial state from its stored attempts", { permissions: "none" }, () => {
-  const after = (tries: AttemptRecord) => firstState({ step: "s", tries, triesMax: 3 }, now);
+  const after = (tries: AttemptRecord) => firstState({ step: "s", tries, triesMax: 3, needsOutcome: false }, now);
   assertEquals(after({}), STATES["queued"]);
   assertEquals(after({ failures: 1 }), STATES["queued again"]);
   assertEquals(after({ failures: 1, retryAt }), STATES["dozing"]);

@@ -1,0 +1,33 @@
+/**
+ * The holds of a step that only an operator's decision ends: their texts, and how tools recognize them. A workflow's
+ * row in the `run` table has nothing but the text, so the beginning of each text is a stored format.
+ * @module
+ */
+
+/**
+ * - `"unknown-effect"`: an irreversible step has used up its tries, and its failure could undo a step.
+ * - `"identical-calls"`: a retried step has sent one actor identical changes.
+ */
+export type HoldCause = "unknown-effect" | "identical-calls";
+
+/** Returns the cause of a hold from its error, if it is one of those that need a decision. */
+export function holdCauseOf(error: string | undefined = ""): HoldCause | undefined {
+  if (/^the irreversible step ".*" has used up its tries/s.test(error)) return "unknown-effect";
+  if (/^the step ".*" was retried, and sent identical "/s.test(error)) return "identical-calls";
+  return undefined;
+}
+
+/** The reason for an `"unknown-effect"` hold. */
+export function unknownEffectText(step: string, lastError: string | undefined): string {
+  return `the irreversible step "${step}" has used up its tries, and may have taken effect. Find out, and skip() it: ` +
+    "with its result if it has, and with a Rejection if it has not. Or call retry() for one more attempt. Its last " +
+    `error: ${lastError}`;
+}
+
+/** The reason for an `"identical-calls"` hold. */
+export function identicalCallsText(step: string, type: string, entityId: string): string {
+  return `the step "${step}" was retried, and sent identical "${type}" messages to /${entityId}. If each attempt ` +
+    "repeats all its calls, call retry(), and the step continues. If it skips work that an earlier attempt has done, " +
+    "new messages were taken for repeats and had no effect: correct that actor, and skip() the step. In the code, " +
+    "use a step for each item, or send through entities.at(kind, key, { idempotencyKey }) with its id";
+}
