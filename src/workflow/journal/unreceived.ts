@@ -3,13 +3,14 @@
  * @module
  */
 
-import { deliveryFailed } from "../../keyed/events.ts";
+import { deliveryFailed, type DurableEvent } from "../../keyed/events.ts";
 import { entityIdOf } from "../../keyed/entity_id.ts";
 import { decode } from "../../keyed/value/storable.ts";
 import type { Entry } from "../history/commands.ts";
 import { envelopeOf, type Inbox, type InboxEnvelope, selectorMatches } from "../history/inbox.ts";
 import { hasNextRun, type HistoryView, phaseOf } from "../history/lifecycle.ts";
 import { sliceContainingWaits } from "../history/open.ts";
+import type { ReportUnreceived } from "./requests.ts";
 import type { JournalTurn } from "./turn.ts";
 
 /** Reports the unreceived messages of a workflow that has ended, or has expired without starting. */
@@ -21,14 +22,27 @@ export function reportUnreceived(turn: JournalTurn, inbox: Inbox): void {
   // Skip asks, because their senders get an error anyway.
   const lost = [...consumedButUnprocessed(history), ...discarded].filter(({ ticket }) => ticket === undefined);
   if (lost.length === 0) return;
+  const messageTypes = lost.map(({ message }) => message.type);
+  const request: ReportUnreceived = { type: "reportUnreceived", messageTypes, isStarted, hostedAt: host.hostedAt };
+  for (const event of eventsOf(turn, request)) turn.emitWhenStored(event);
+  // The process may die before it learns that this turn is stored.
+  ctx.tell<ReportUnreceived>({ name: host.name }, ctx.key, request);
+}
+
+/** Makes the report again, unless the process that has stored the request still has the workflow. */
+export function repeatReport(turn: JournalTurn, request: ReportUnreceived): void {
+  if (request.hostedAt === turn.host.hostedAt) return;
+  for (const event of eventsOf(turn, request)) turn.host.emit(event);
+}
+
+function eventsOf({ ctx, host }: JournalTurn, { messageTypes, isStarted }: ReportUnreceived): DurableEvent[] {
   const source = isStarted ? "receive" : "tell";
   const error = new Error(
     isStarted ? "The workflow has ended without receiving this message" : "The workflow was not started within a day",
   );
-  for (const { message } of lost) {
-    const failure = { source, messageType: message.type, tries: 1, isRetried: false, error } as const;
-    turn.emitWhenStored(deliveryFailed(entityIdOf(host.name, ctx.key), failure));
-  }
+  return messageTypes.map((messageType) =>
+    deliveryFailed(entityIdOf(host.name, ctx.key), { source, messageType, tries: 1, isRetried: false, error })
+  );
 }
 
 /** Returns the message that a `receive` consumed, if the code was abandoned before it could process it. */

@@ -2,8 +2,9 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../mod.ts";
+import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { test } from "../../../support/pure.ts";
-import { at, type Code, type Job, live, newWorld } from "../jobs.ts";
+import { at, type Code, hang, type Job, live, liveAndDie, newWorld } from "../jobs.ts";
 
 const NOTE = { type: "note", text: "hello" } as const;
 const textsOf = (failures: readonly UnobservedFailure[]) => failures.map(({ error }) => (error as Error).message);
@@ -61,6 +62,26 @@ test("a message is not reported as lost if the end of its workflow fails to comm
     await job.send({ type: "add", n: 1 });
     await clock.advance(10_000);
     assertEquals([await job.result(), textsOf(failures).includes(LOST)], [NOTE, false]);
+  }, world);
+});
+
+test("a message is reported by the next process if the process dies while it commits the end", async () => {
+  const failures: UnobservedFailure[] = [];
+  const world = { ...newWorld(), failures };
+  const code: Code = (_, { receive }) => receive("add");
+  let isDying = false;
+  const store = interceptedStore(world.store, { commit: (commit) => isDying ? commit().then(hang) : commit() });
+  await liveAndDie(code, async (job, clock) => {
+    await job.start(1);
+    await job.send(NOTE);
+    await clock.advance(1_000);
+    isDying = true;
+    job.terminate();
+    await clock.settle();
+  }, { ...world, store });
+  await live(code, async (job, clock) => {
+    await clock.advance(1_000);
+    assertEquals([(await job.status()).isTerminated, textsOf(failures)], [true, [LOST]]);
   }, world);
 });
 
