@@ -12,7 +12,8 @@ import { assertAheadContinues } from "../fixtures/ahead.ts";
 import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
-import { assertIrreversibleStepsStay } from "../fixtures/irreversible.ts";
+import { assertHoldsAndRepairsStay } from "../fixtures/holds.ts";
+import { assertHeldImportContinues, assertIrreversibleStepsStay } from "../fixtures/irreversible.ts";
 import { assertForksContinue } from "../fixtures/forks.ts";
 import { assertCountedRetriesContinue } from "../fixtures/counted_retries.ts";
 import { assertGroupAdmissionsCount } from "../fixtures/group_admissions.ts";
@@ -94,6 +95,18 @@ Deno.test("orders in a stored fixture keep their irreversible steps, a stop that
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertIrreversibleStepsStay(store);
+  }));
+
+Deno.test("orders in a stored fixture stay held for an unknown effect, and keep the repairs of an operator", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertHoldsAndRepairsStay(store);
+  }));
+
+Deno.test("retry() continues a step that an earlier release has held for identical calls", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertHeldImportContinues(store);
   }));
 
 Deno.test("a failing order in a stored fixture keeps its steps, and the time of its last change", () =>

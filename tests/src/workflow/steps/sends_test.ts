@@ -1,8 +1,9 @@
 // What a step sends through `at`, and the rejections that it throws.
 
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { ask, MethodActor, Rejection, type UnobservedFailure } from "../../../../mod.ts";
 import { DurableMethodActor, entity, type StepContext, type StepOptions } from "../../../../src/durable/mod.ts";
+import { holdCauseOf } from "../../../../src/entities/spi.ts";
 import { test } from "../../../support/pure.ts";
 import { at, type Code, Counters, live, newWorld } from "../jobs.ts";
 
@@ -22,6 +23,7 @@ async function reportsOf(attempts: Action[][], options: StepOptions<unknown> = {
       for (const action of attempts[ctx.attempt - 1]!) await action(ctx);
     }, options).catch(String);
   await live(code, async (_, clock, entities) => {
+    entities.hostInMemory(Limiters, () => new Limiter());
     for (const key of "ab") {
       await at(entities, key).start(1);
       await clock.advance(60_000);
@@ -54,14 +56,55 @@ test("a step that changes an actor and is then refused is reported once for its 
   assertEquals(await reportsOf([[save, add, refuse]], { undo }), []);
 });
 
-test("a step calls an in-memory actor, which handles the call again at a retry", async () => {
-  class Limiter extends MethodActor {
-    #taken = 0;
+class Limiter extends MethodActor {
+  #taken = 0;
+  take(): number {
+    return ++this.#taken;
+  }
+}
+const Limiters = entity<Limiter>("limiter");
+const take = ({ at }: StepContext) => ask(at(Limiters, "a")).take();
+
+test("calls to an in-memory actor neither hold a retry, nor are reported, nor keep its reads from being fresh", async () => {
+  assertEquals(await reportsOf([[take, take, fail], [take, take]]), []);
+  assertEquals(await reportsOf([[take, fail], []]), []);
+  assertEquals(await reportsOf([[take, refuse]]), []);
+  await live((_, { step }) =>
+    step("wait", async (ctx) => {
+      await take(ctx);
+      return await read(ctx) || fail();
+    }), async (job, clock, entities) => {
+    entities.hostInMemory(Limiters, () => new Limiter());
+    await job.start(1);
+    await clock.advance(10_000);
+    await entities.at(Counters, "a").send({ type: "add", n: 5 });
+    await clock.advance(60_000);
+    assertEquals(await job.result({ timeout: 0 }), 5);
+  });
+});
+
+test("a call that an earlier attempt has tracked is not reported as omitted once its kind is in memory", async () => {
+  class StoredLimiter extends DurableMethodActor<{ taken: number }> {
     take(): number {
-      return ++this.#taken;
+      return ++this.state.taken;
     }
   }
-  const Limiters = entity<Limiter>("limiter");
+  const failures: UnobservedFailure[] = [];
+  const world = { ...newWorld(), failures };
+  const code: Code = (_, { step }) => step("take", (ctx) => take(ctx).then(() => ctx.attempt > 1 || fail()));
+  await live(code, async (job, clock, entities) => {
+    entities.host(entity<StoredLimiter>("limiter"), () => new StoredLimiter({ taken: 0 }));
+    await job.start(1);
+    await clock.settle();
+  }, world);
+  await live(code, async (job, clock, entities) => {
+    entities.hostInMemory(Limiters, () => new Limiter());
+    await clock.advance(60_000);
+    assertEquals({ result: await job.result({ timeout: 0 }), failures }, { result: true, failures: [] });
+  }, world);
+});
+
+test("a step calls an in-memory actor, which handles the call again at a retry", async () => {
   const failures: UnobservedFailure[] = [];
   await live((_, { step }) =>
     step("take", async ({ at, attempt }) => {
@@ -128,6 +171,50 @@ test("a retry that skips finished rows is held, also after a restart, until it i
     await clock.advance(60_000);
     assertEquals((await job.status()).kind, "done");
   }, world);
+});
+
+test("retry() lets a step or an undo continue that repeats its identical calls, through later failures too", async () => {
+  const addTwice = async (ctx: StepContext) => {
+    await add(ctx);
+    await add(ctx);
+    // The hold is no failure, so the attempt after it has the same number.
+    if (ctx.attempt === 1 || (ctx.attempt === 2 && isRetried)) await fail();
+  };
+  let isRetried: boolean;
+  const codes: Readonly<Record<string, Code>> = {
+    done: (_, { step }) => step("points", addTwice),
+    undone: (_, { step }) => step("points", () => {}, { undo: (_, ctx) => addTwice(ctx) }).then(refuse),
+  };
+  for (const [end, code] of Object.entries(codes)) {
+    isRetried = false;
+    await live(code, async (job, clock, entities) => {
+      await job.start(1);
+      await clock.advance(60_000);
+      const { error } = await job.status();
+      assertEquals(holdCauseOf(error), "identical-calls");
+      assertMatch(error!, /retry\(\).*skip\(\)/);
+      isRetried = await job.retry();
+      await clock.advance(60_000);
+      const total = await entities.at(Counters, "a").send({ type: "read" });
+      assertEquals({ kind: (await job.status()).kind, total }, { kind: end, total: 2 });
+    });
+  }
+});
+
+test("a retry() before the hold does not confirm that a step repeats its identical calls", async () => {
+  const code: Code = (_, { step }) =>
+    step("points", async (ctx) => {
+      await add(ctx);
+      await add(ctx);
+      if (ctx.attempt === 1) await fail();
+    }, { backoff: () => 3_600_000 });
+  await live(code, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(60_000);
+    await job.retry();
+    await clock.advance(60_000);
+    assertEquals(holdCauseOf((await job.status()).error), "identical-calls");
+  });
 });
 
 class Shelf extends DurableMethodActor<{ isLocked: boolean; boxes: number }> {
