@@ -4,7 +4,7 @@
  * @module
  */
 
-import protobuf from "protobufjs";
+import protobuf from "protobufjs/minimal.js";
 import { isUnsigned } from "./protobuf_scalars.ts";
 import { type Fields, type ReflectedField, type ReflectedNamespace, schemaWrapper } from "./protobuf_schema.ts";
 
