@@ -7,7 +7,7 @@ import type { ActorRef, SendOptions, SendResult, TrySendResult } from "../../add
 import { closedError } from "./ask.ts";
 import type { Cell } from "../life/cell.ts";
 import { type Loaded, loadOf, UNREADY } from "../running/load.ts";
-import { rendezvous } from "../../../base/data/rendezvous.ts";
+import { RendezvousTable } from "../../../base/data/rendezvous.ts";
 import { cellOf, fullError, refusedError } from "./sending.ts";
 import { showAs } from "../reporting/shown.ts";
 import { typeOf } from "./envelope.ts";
@@ -44,7 +44,7 @@ export interface PoolSource {
   readonly id: string;
   /** All workers, including those that have ended. Absent for a group, which may gain workers. */
   readonly fixedWorkers?: readonly PoolWorker[];
-  /** The workers that take messages now. */
+  /** The workers that take messages now. The array is replaced when they change. */
   readonly workers: () => readonly PoolWorker[];
   /** Receives the messages while there is no worker, and fails them with the appropriate error. */
   readonly fallback: ActorRef<AnyMessage>;
@@ -64,6 +64,7 @@ export class PoolAddr implements Loaded {
   readonly #source: PoolSource;
   readonly #routing: Routing<never>;
   #rotation: Rotation | undefined;
+  #table: RendezvousTable<PoolWorker> | undefined;
   /** Set while the load is read, because groups may contain each other's pools. */
   #isMeasuring = false;
 
@@ -170,7 +171,8 @@ export class PoolAddr implements Loaded {
     try {
       const key: unknown = routing.key(message as never);
       if (typeof key !== "string") throw new TypeError(`A key must be a string, not ${typeof key}`);
-      return rendezvous(key, workers, ({ name }) => name)!.ref;
+      if (this.#table?.candidates !== workers) this.#table = new RendezvousTable(workers, ({ name }) => name);
+      return this.#table.choose(key)!.ref;
     } catch (cause) {
       const about = { target: this.id, messageType: typeOf(message), cause };
       return new MessageRefusedError(
