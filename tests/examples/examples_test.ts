@@ -69,6 +69,7 @@ const NOT_ON_A_PAGE = [
   "service_tree.ts",
   "mcp_sessions.ts",
   "debounce.ts",
+  "batches.ts",
 ];
 /** The files that a suite of `deno task test:slow` runs. */
 const IN_SLOW_SUITES = Object.values({
