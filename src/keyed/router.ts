@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { Retirement } from "./actors/retiring.ts";
 import type { SendOptions } from "../actor/addr.ts";
 import type { KeyRange } from "./key_range.ts";
 import type { Clock } from "../base/clock.ts";
@@ -29,14 +30,6 @@ export interface KeyedContext {
   readonly emit: (event: DurableEvent) => void;
   readonly eventLoop: EventLoop;
   readonly deadline: CloseDeadline;
-  /** The stages of a close that involve the ordinary actors. */
-  readonly closing: {
-    /** Lets the keys and durable actors of the kinds that stay finish their work together with the ordinary actors. */
-    drainTogether(stays: (kind: string) => boolean): Promise<boolean> | undefined;
-    /** Whether a shutdown has `stopped` hooks of ordinary actors to run, which may save to durable actors. */
-    readonly hasHooks: boolean;
-    runHooks(): Promise<unknown>;
-  };
   /** The subscriptions to actors' changes, which are closed after the actors have stopped. */
   readonly feeds: { close(): void };
   /** The hooks of the features that higher layers build on the actors. */
@@ -62,7 +55,7 @@ export interface RunningKeySource {
 }
 
 /** Runs the hosted kinds, and routes messages to their actors. */
-export interface KeyedRouter extends OperationRoutes {
+export interface KeyedRouter extends OperationRoutes, RouterStages {
   /** Whether the store or the actors are shared with other processes. */
   readonly isShared: boolean;
   /** Runs a kind of ordinary actors from now on. */
@@ -75,8 +68,20 @@ export interface KeyedRouter extends OperationRoutes {
   shardOf(entityId: string): string;
   /** Whether another node can take the shards of a kind. */
   hasSuccessor?(kind: string): boolean;
-  /** Resolves, after this process's own `work`, when no other closing node needs it as a host. */
-  awaitTurn?(work: Promise<unknown> | undefined): Promise<void> | undefined;
-  /** Drains the actors, and resolves when they have stopped. */
-  close(): Promise<void>;
+}
+
+/** A router's part in each stage of a close; see `entities/keyed/closing.ts`. Undefined means that nothing waits. */
+export interface RouterStages {
+  /** Orders the closes of a kind's hosts; undefined without a cluster. */
+  readonly turn?: { announce(): void; wait(): Promise<void> | undefined } | undefined;
+  /** Stops the projections and the other background tasks. */
+  stopTasks?(): Promise<unknown> | undefined;
+  /** Begins to move the actors by key, and returns those that stay. It may be called again. */
+  beginRetiring(): Retirement | undefined;
+  /** Moves the durable actors that can move, and refuses calls from outside to the others. */
+  quieten(): Promise<unknown>;
+  /** Drains all shards, and resolves when their actors have stopped. */
+  closeShards(): Promise<void>;
+  /** Ends the lease, and sends the messages that are queued for other nodes. */
+  close(): Promise<void> | undefined;
 }

@@ -8,7 +8,7 @@ import { ignore } from "../../base/waiting/ignore.ts";
 import { Semaphore } from "../../base/waiting/semaphore.ts";
 import type { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { ExclusiveActors } from "../../keyed/actors/exclusive_actors.ts";
-import { retire } from "../../keyed/actors/retiring.ts";
+import type { Retirement } from "../../keyed/actors/retiring.ts";
 import { ExclusiveShards } from "../exclusive/exclusive_shards.ts";
 import { InMemoryShard } from "../in_memory/in_memory_shard.ts";
 import { BACKGROUND_MOVES_MAX } from "../limits.ts";
@@ -107,11 +107,11 @@ export class Balancer<O extends Ownership = Ownership> {
   }
 
   /**
-   * Moves the actors by key to other nodes, or stops them, while the durable actors are still open for their saves; see
+   * Begins to move the actors by key, while the durable actors are still open for their saves; see
    * `keyed/actors/retiring.ts`. Returns undefined if there is nothing to wait for.
    */
-  retireInMemory(shutOut: () => Promise<unknown>): Promise<void> | undefined {
-    const { context, hosted } = this.#options;
+  beginRetiring(shutOut: () => Promise<unknown>): Retirement | undefined {
+    const { hosted } = this.#options;
     for (const [name, shards] of this.exclusive) {
       if (!this.hasSuccessor(name)) this.retiring.add(name);
       shards.suspended?.close();
@@ -123,8 +123,15 @@ export class Balancer<O extends Ownership = Ownership> {
       .map(({ drained }) => drained);
     for (const name of moving) this.#moveAway(name);
     const actors = () => [...this.retiring].flatMap((name) => this.#actorsOf(name));
-    const staying = new Set(hosted.keys().filter((name) => !this.hasSuccessor(name)));
-    return retire(context, { actors, stays: (name) => staying.has(name), moves, shutOut });
+    const staying = this.#stayingKinds();
+    return { actors, stays: (name) => staying.has(name), moves, shutOut };
+  }
+
+  /** Moves the shards of all kinds that another node can take. */
+  moveWhatCan(): Promise<void> {
+    const staying = this.#stayingKinds();
+    for (const name of this.#options.hosted.keys()) if (!staying.has(name)) this.withdraw(name);
+    return this.moves.giveUpAll(staying);
   }
 
   /** Moves all shards. The ownership ends only afterwards, or other nodes would start actors that still run here. */
@@ -145,6 +152,10 @@ export class Balancer<O extends Ownership = Ownership> {
   end(): void {
     this.ownership.left?.();
     for (const shards of this.exclusive.values()) shards.close("entities.close() has timed out");
+  }
+
+  #stayingKinds(): Set<string> {
+    return new Set(this.#options.hosted.keys().filter((name) => !this.hasSuccessor(name)));
   }
 
   #actorsOf(name: string): ExclusiveActors[] {

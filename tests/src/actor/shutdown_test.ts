@@ -87,7 +87,7 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     const strategy = SupervisorStrategy.restart(1_000, 1_000, { backoff: 100 });
     const root = await stage.spawn("root", { started: boom }, { strategy });
     root.trySend(nothing);
-    assertLess(await durationOf(stage, drain(stage, root)), 7_501);
+    assertEquals(await durationOf(stage, drain(stage, root)), 10_000);
   });
 
   test(`${call} waits for piped work, and for a LateReply that a timer resolves`, async () => {
@@ -179,13 +179,17 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     assertEquals({ ms, reply: await reply }, { ms: 50, reply: "answered" });
   });
 
-  test(`${call} does not wait for a start for which no message waits`, async () => {
-    await using stage = new Stage();
+  test(`${call} waits for a first start like for a pipe, unless that has hung for 10 s`, async () => {
+    using _log = recordLog();
     const children = { connecting: { script: { started: (ctx: Context<Do>) => ctx.sleep(60_000) } } };
-    const root = await stage.spawn("root", parentOf(stage.log, new Map(), children));
-    stage.take();
-    const ms = await durationOf(stage, drain(stage, root));
-    assertEquals({ ms, log: stage.log }, { ms: 0, log: ["-connecting", "-root"] });
+    for (const { ageMs, expectedMs } of [{ ageMs: 0, expectedMs: 5_000 }, { ageMs: 10_000, expectedMs: 0 }]) {
+      await using stage = new Stage();
+      const root = await stage.spawn("root", parentOf(stage.log, new Map(), children));
+      await stage.clock.advance(ageMs);
+      const ms = await durationOf(stage, drain(stage, root));
+      const hooks = stage.log.filter((entry) => entry.startsWith("-"));
+      assertEquals({ ms, hooks }, { ms: expectedMs, hooks: ["-connecting", "-root"] });
+    }
   });
 
   test(`${call} waits for a LateReply and a reply stream, whatever the timeout of their asks`, async () => {
@@ -302,7 +306,9 @@ for (const [call, drain] of Object.entries(DRAINS)) {
       while (!ctx.signal.aborted) await pause(stage, 2_000);
     }));
     const ms = await durationOf(stage, drain(stage, root));
-    assertEquals({ ms, log: stage.log }, { ms: 6_000, log: ["+root", "-root"] });
+    // A drain without a timeout gives each handler 10 s, and a shutdown the half of its timeout.
+    const endMs = call === "shutdown()" ? 6_000 : 10_000;
+    assertEquals({ ms, log: stage.log }, { ms: endMs, log: ["+root", "-root"] });
   });
 
   test(`${call} gives a handler the stopTimeout of its actor, unless the call has a timeout`, async () => {
@@ -354,7 +360,7 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     assertEquals({ ms, saves: stage.log.filter((entry) => entry === "saved").length }, { ms: 7_520, saves: 2 });
   });
 
-  test(`${call} keeps an actor with a short stopTimeout while others work, and abandons it after half of the time`, async () => {
+  test(`${call} keeps an actor with a short stopTimeout while others work, and abandons it when its time is over`, async () => {
     await using stage = new Stage();
     const jobs = new Jobs();
     const addrs = new Map<string, Addr<Do>>();
@@ -363,7 +369,8 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     addrs.get("hung")!.trySend(act(hang));
     for (let n = 0; n < 10; n++) root.trySend(act(() => addrs.get("worker")!.send(jobs.of(50))));
     await stage.clock.advance(10);
-    assertEquals({ ms: await durationOf(stage, drain(stage, root)), done: jobs.done }, { ms: 5_000, done: 10 });
+    const ms = await durationOf(stage, drain(stage, root));
+    assertEquals({ ms, done: jobs.done }, { ms: call === "shutdown()" ? 5_000 : 10_000, done: 10 });
   });
 
   test(`${call} gives slow handlers the time of a long timeout`, async () => {

@@ -37,7 +37,7 @@ function systemsOn(clock: Clock): Runtime[] {
 export function drainSenders(clock: Clock, deadline: StopDeadline): Promise<unknown> | undefined {
   // An actor would wait for itself.
   if (currentSender() !== undefined) return undefined;
-  const waits = systemsOn(clock).flatMap((runtime) => drain({ runtime }, "messages", deadline) ?? []);
+  const waits = systemsOn(clock).flatMap((runtime) => drain({ runtime }, "accepted-messages", deadline) ?? []);
   return waits.length === 0 ? undefined : Promise.all(waits);
 }
 

@@ -17,7 +17,12 @@ export interface Scope {
 
 /** The actors of a system that are neither actors by key nor their descendants. */
 export function ordinaryActorsOf(runtime: Runtime): Scope {
-  return { runtime, includes: (top) => top.options[HOST] === undefined };
+  return { runtime, includes: isOrdinary };
+}
+
+/** Whether a top-level actor belongs to no entities. */
+export function isOrdinary(top: Cell): boolean {
+  return top.options[HOST] === undefined;
 }
 
 /** The top-level ancestor of an actor, or the actor itself. */

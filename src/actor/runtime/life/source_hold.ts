@@ -14,7 +14,7 @@ export class SourceHold extends Finishing {
   #timer: ClockTimer | undefined;
 
   constructor(runtime: Runtime) {
-    super({ runtime }, "stop");
+    super({ runtime }, "before-stop");
     this.renew();
     this.done.then(() => this.#timer?.cancel());
   }
@@ -28,9 +28,11 @@ export class SourceHold extends Finishing {
     });
   }
 
-  override admits(): boolean {
-    return true;
+  override refusesOutsider(): boolean {
+    return false;
   }
+
+  override noteMessage(): void {}
 
   override update(): void {}
 

@@ -146,7 +146,7 @@ for (const call of ["entities.close()", "system.shutdown()", "node.leave()"] as 
       `${log.records.filter(({ code }) => code === "slow-stop").map(({ message }) => message)}`,
       /\/worker\/hung/,
     );
-    assertLessOrEqual(await durationOf(() => stops[call](1_000)), 1_000);
+    assertLessOrEqual(await durationOf(() => stops[call](1_000)), 1_000 + lastSecond);
   });
 }
 
@@ -259,10 +259,10 @@ function workerOf({ Workers }: ReturnType<typeof cluster>, entities: Entities, k
   return ask(entities.at(Workers, key));
 }
 
-test("a move waits for late replies and reply streams for half of the stopTimeout, and logs what it cuts off", async () => {
+test("a close waits for the late replies and reply streams of a moving key for two fifths of its timeout, and logs what it cuts off", async () => {
   using log = recordLog();
   const late = (ms: number) => (worker: ReturnType<typeof workerOf>) => worker.late({ ms }, { timeout: 600_000 });
-  assertEquals((await duringMove({}, late(2_000))).results, new Set(["answered"]));
+  assertEquals((await duringMove({}, late(3_900))).results, new Set(["answered"]));
   assertEquals((await duringMove({ stopTimeout: 60_000 }, late(9_000))).results, new Set(["answered"]));
   const counted = await duringMove(
     {},
@@ -271,9 +271,9 @@ test("a move waits for late replies and reply streams for half of the stopTimeou
   assertEquals({ counts: counted.results, log: log.records }, { counts: new Set([20]), log: [] });
 
   // The last close, that of the replica that stays, has the half of its deadline.
-  const { ms, results } = await duringMove({}, late(4_000));
+  const { ms, results } = await duringMove({}, late(6_000));
   assertEquals(results, new Set(["answered", "cut"]));
-  assertLessOrEqual(ms, 3_000);
+  assertLessOrEqual(ms, 4_500);
   assertEquals(log.records[0]?.code, "reply-cut-off");
 });
 

@@ -124,7 +124,7 @@ for (const [replicas, where] of ["in one process", "on the only replica", "on tw
 
 for (
   const { method, hasHandover, timeout, limitMs } of [
-    { method: "repeat", hasHandover: false, timeout: undefined, limitMs: 8_000 },
+    { method: "repeat", hasHandover: false, timeout: undefined, limitMs: 11_000 },
     { method: "poll", hasHandover: true, timeout: undefined, limitMs: 11_000 },
   ] as const
 ) {
