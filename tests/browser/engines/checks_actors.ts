@@ -49,6 +49,17 @@ export const ACTOR_CHECKS: readonly EngineCheck[] = [
     },
   },
   {
+    name: "actors: a handler ends although the worker that it awaits fills its mailbox",
+    async run(browser) {
+      assertEquals(await runTrial(browser, "awaitReportingWorkers"), {
+        promise: 300,
+        LateReply: 300,
+        replyStream: 300,
+      });
+      assertEquals(await browser.evaluate("printed"), []);
+    },
+  },
+  {
     name: "actors: a failure is logged with its frames, and its repeats are grouped by where they were thrown",
     async run(browser) {
       await runTrial(browser, "fail");

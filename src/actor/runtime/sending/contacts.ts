@@ -1,69 +1,135 @@
 /**
- * Who has sent to whom. A handler may await a stream, a plain promise or a `LateReply`, which the wait-for graph does
- * not show. But it has then _reached_ the actor that it awaits: it has spawned it or sent it a message, directly or
- * through others.
+ * Which actors have sent to which. A handler may await a stream, a plain promise or a `LateReply`, which the wait-for
+ * graph does not show. But it has then _reached_ the actor that it awaits: it has spawned or stopped that actor or sent
+ * it a message, directly or through others.
  *
- * Both ends keep their latest contact at hand, so most messages cost a comparison and a store. The contacts are read
- * only when a tell has stood still.
+ * Both ends cache their latest contact, so most messages cost a comparison and a store. The contacts are read only
+ * while a handler stands still; see `suspected_cycles.ts`.
  * @module
  */
 
-import { MAILBOX_CAPACITY } from "../../../base/limits.ts";
 import type { Cell } from "../life/cell.ts";
 import { latestTurn } from "./sender.ts";
 
+/** How many new senders an actor collects before it forgets old ones. A contact takes about 100 bytes. */
+const NEW_SENDERS = { min: 8, max: 64 } as const;
+
 /** The messages of one actor to another. */
-export interface Contact {
-  readonly from: Cell;
+interface Contact {
+  readonly from: Contacts;
   /** Undefined once the receiver has forgotten the contact. */
-  to: Cell | undefined;
+  to: Contacts | undefined;
   /** The {@linkcode latestTurn} at the last message. */
   sentIn: number;
 }
 
-/** The contacts of an actor that has had several senders. */
-export class Senders extends Map<Cell, Contact> {
-  #pruneAt = MAILBOX_CAPACITY;
+/** The contacts of one actor. Others refer to this object instead of the cell, which they must not keep in memory. */
+export class Contacts {
+  /** Undefined once the actor has ended. */
+  cell: Cell | undefined;
+  lastSent: Contact | undefined;
+  lastReceived: Contact | undefined;
+  /** The contacts as a receiver, once there are several. */
+  senders: Senders | undefined;
+
+  constructor(cell: Cell) {
+    if (cell.terminated === undefined) this.cell = cell;
+  }
+
+  /** Returns the contact with a sender, which is added if it is new. */
+  contactWith(from: Contacts): Contact {
+    if (this.lastReceived === undefined) this.lastReceived = { from, to: this, sentIn: 0 };
+    if (this.lastReceived.from !== from) {
+      this.senders ??= new Senders().set(this.lastReceived.from, this.lastReceived);
+      this.lastReceived = this.senders.get(from) ?? this.senders.add({ from, to: this, sentIn: 0 });
+    }
+    if (from.cell !== undefined) from.lastSent = this.lastReceived;
+    return this.lastReceived;
+  }
+
+  /**
+   * Called when the actor has ended. It may have passed on the work of its last sender, so that contact stays. Only a
+   * living sender counts, or actors that each spawn a successor would form an endless chain.
+   */
+  end(): void {
+    if (this.lastReceived?.from.cell === undefined) this.lastReceived = undefined;
+    this.cell = this.lastSent = this.senders = undefined;
+  }
+}
+
+/** The contacts of a receiver, by sender. */
+class Senders extends Map<Contacts, Contact> {
+  #pruneAt: number = NEW_SENDERS.min;
   #prunedIn = latestTurn();
 
-  /** Adds a contact. Whenever their number has doubled, forgets those that were not used meanwhile. */
-  add(contact: Contact): void {
-    if (this.set(contact.from, contact).size < this.#pruneAt) return;
-    for (const old of this.values()) if (old.sentIn < this.#prunedIn && this.delete(old.from)) old.to = undefined;
-    this.#pruneAt = Math.max(MAILBOX_CAPACITY, 2 * this.size);
+  add(contact: Contact): Contact {
+    // The backlog postpones the pruning, because a contact is needed at least until its message is handled.
+    const mailbox = contact.to!.cell?.mailboxIfAny;
+    if (this.size >= this.#pruneAt + (mailbox ? mailbox.queued + mailbox.waitingMessages : 0)) this.#prune();
+    this.set(contact.from, contact);
+    return contact;
+  }
+
+  /** Forgets the contacts that were not used since the last pruning, unless they are current. */
+  #prune(): void {
+    let currentCount = 0;
+    for (const contact of this.values()) {
+      if (isCurrent(contact)) currentCount++;
+      else if (contact.sentIn < this.#prunedIn) {
+        this.delete(contact.from);
+        contact.to = undefined;
+      }
+    }
+    this.#pruneAt = this.size + Math.max(NEW_SENDERS.min, Math.min(this.size, NEW_SENDERS.max), currentCount);
     this.#prunedIn = latestTurn();
   }
 }
 
-/** Notes that `from` sends a message to `to`, or has spawned it. */
-export function noteContact(from: Cell, to: Cell): void {
-  const { lastSent } = from;
-  const { lastReceived } = to;
-  const contact = lastSent?.to === to ? lastSent : lastReceived?.from === from ? lastReceived : contactOf(from, to);
+/** Whether a contact is the latest of a living sender, or was used during the handler that this sender still runs. */
+function isCurrent(contact: Contact): boolean {
+  const { cell, lastSent } = contact.from;
+  return lastSent === contact || contact.sentIn >= (cell?.loop.openTurn?.number ?? Infinity);
+}
+
+/** Notes that `sender` sends a message to `receiver`, has spawned it, or waits for its end. */
+export function noteContact(sender: Cell, receiver: Cell): void {
+  const from = sender.contacts ??= new Contacts(sender);
+  const to = receiver.contacts ??= new Contacts(receiver);
+  const contact = from.lastSent?.to === to ? from.lastSent : to.contactWith(from);
   contact.sentIn = latestTurn();
 }
 
-function contactOf(from: Cell, to: Cell): Contact {
-  const { lastReceived } = to;
-  if (lastReceived !== undefined && to.senders === undefined) (to.senders = new Senders()).add(lastReceived);
-  const known = to.senders?.get(from);
-  const contact = known ?? { from, to, sentIn: latestTurn() };
-  if (known === undefined) to.senders?.add(contact);
-  // Work that an ended actor has started may still send, and must not make it refer to others again.
-  if (from.terminated === undefined) from.lastSent = contact;
-  return to.lastReceived = contact;
-}
+/** The actors that an actor has reached since a turn. The results are cached, so they may soon be out of date. */
+export class Reach {
+  readonly #since: number;
+  readonly #known: Map<Contacts | undefined, boolean> = new Map();
 
-/** Whether messages lead from `from` to `to` that were all sent in the turn `since` or later. */
-export function hasReached(from: Cell, to: Cell, since: number): boolean {
-  const upstream = new Set([to]);
-  // Iterating over a set also visits items that are added meanwhile.
-  for (const { senders, lastReceived } of upstream) {
-    for (const contact of senders?.values() ?? [lastReceived]) {
-      if (contact === undefined || contact.sentIn < since) continue;
-      if (contact.from === from) return true;
-      upstream.add(contact.from);
-    }
+  constructor(start: Cell, since: number) {
+    this.#since = since;
+    this.#known.set(start.contacts, true).set(undefined, false);
   }
-  return false;
+
+  /** Whether contacts lead from the start to `cell` that were all used since the turn. */
+  includes({ contacts }: Cell): boolean {
+    return this.#known.get(contacts) ?? this.#search(contacts!);
+  }
+
+  /** Searches backwards, from receivers to their senders. */
+  #search(end: Contacts): boolean {
+    const known = this.#known;
+    const receiverOf = new Map<Contacts, Contacts | undefined>([[end, undefined]]);
+    // Iterating over a map also visits entries that are added meanwhile.
+    for (const to of receiverOf.keys()) {
+      for (const contact of to.senders?.values() ?? [to.lastReceived]) {
+        if (contact === undefined || contact.sentIn < this.#since || receiverOf.has(contact.from)) continue;
+        const isReached = known.get(contact.from);
+        if (isReached === undefined) receiverOf.set(contact.from, to);
+        if (!isReached) continue;
+        for (let at: Contacts | undefined = to; at !== undefined; at = receiverOf.get(at)) known.set(at, true);
+        return true;
+      }
+    }
+    for (const unreached of receiverOf.keys()) known.set(unreached, false);
+    return false;
+  }
 }

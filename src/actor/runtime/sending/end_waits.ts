@@ -32,12 +32,7 @@ export function waitsWithDrainsOf(from: Cell): readonly Wait[] {
   const roots = new Set(waits.filter((wait) => isForDrain(from, wait)).map(({ to }) => to));
   if (roots.size === 0) return waits;
   const senders = new Set<Cell>();
-  // Stop at the oldest waiting sender, because thousands of released tells may be ahead of it.
-  let left = from.mailbox.waiting;
-  for (let tell = from.mailbox.senderQueueIfAny?.last; tell !== undefined && left > 0; tell = tell.previous) {
-    if (tell.isDone || tell.isTurn) continue;
-    left--;
-    if (!tell.isForRoom) continue;
+  for (const tell of from.mailbox.senderQueueIfAny?.waitingTells() ?? []) {
     for (let at = tell.from; at !== undefined; at = at.parent) if (roots.has(at)) senders.add(tell.from!);
   }
   return [...waits, ...Array.from(senders, (sender) => new EndWait(sender))];

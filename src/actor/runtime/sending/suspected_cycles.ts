@@ -2,19 +2,19 @@
  * Finds the cycles of tells that the wait-for graph does not show: those through a stream, a plain promise or a
  * `LateReply`, and all on a platform without async contexts, such as a browser, where most senders are unknown.
  *
- * The handler of such a cycle never ends. So a tell that it may await is a _suspect_, and is released if the handler
- * runs for another second. The handler may just be slow, so only a few further tells may follow, and twice as many
- * after each second.
+ * The handler in such a cycle never ends. So once a handler has run for a second, the waiting tells whose senders it
+ * may await are _suspects_, and are released. The handler may just be slow, so only a few further tells may follow,
+ * and twice as many after each second. `suspects.ts` says which tells are suspects.
  * @module
  */
 
-import { RELEASED_MAX, STANDSTILL_MS } from "../../../base/limits.ts";
+import { RELEASED_MAX, STANDSTILL_MS, STUCK_AFTER_MS } from "../../../base/limits.ts";
 import { HAS_CONTEXTS } from "../../../base/platform/async_context.ts";
+import { scheduleInBackground } from "../../../base/waiting/background_timer.ts";
 import { Deadline } from "../../../base/waiting/deadlines.ts";
 import type { Cell } from "../life/cell.ts";
-import { hasReached } from "./contacts.ts";
-import { enveloped, typeOf } from "./envelope.ts";
-import { Overflow } from "./overflow.ts";
+import { Overflow, warnOfDeadlock } from "./overflow.ts";
+import { describeHang, suspicionOf } from "./suspects.ts";
 import type { Waiter } from "./waiter.ts";
 import type { WaitingSenders } from "./waiting_senders.ts";
 
@@ -24,83 +24,105 @@ const FIRST_PASS = 128;
 /** Notes a tell that has begun to wait. */
 export function suspect(tell: Waiter): void {
   if (!HAS_CONTEXTS) tell.waitsSince = tell.to.mailbox.taken;
+  else if (tell.from === undefined) return;
   const queue = tell.senderQueue!;
-  // One check serves the senders of a mailbox that moves, because it looks again while any of them waits.
-  if (HAS_CONTEXTS && queue.check?.isSet && !queue.overflow?.used) return;
-  watch(tell.to, queue);
+  (queue.standstill ??= new StandstillWatch(queue)).add(tell);
 }
 
-function watch(cell: Cell, queue: WaitingSenders): void {
-  // While the overflow is in use, each handler may close the cycle again, and a second for each would add up.
-  if (queue.check?.isPast !== false) queue.check = new SuspectCheck(cell, queue.overflow?.used ? 0 : FIRST_PASS);
-  queue.check.set();
-}
-
-/** Whether the receiver's handler may await the sender of a tell. */
-function mayBeAwaited({ from, to, queued, releasedBefore, waitsSince }: Waiter): boolean {
-  // The tell that closes a cycle begins to wait while that handler is already running.
-  if (!HAS_CONTEXTS) return waitsSince === to.mailbox.taken;
-  const turn = to.loop.openTurn;
-  // A hook often starts its actor's feed, and the rows of a feed wait for a handler of their own type.
-  if (from === undefined || turn?.message === undefined) return false;
-  if (typeOf(turn.message) === typeOf(enveloped(queued).message)) return false;
-  // An older handler may be an importer's loop, or the job before the awaited one, which needs only a few tells.
-  const isOlder = (from.loop.openTurn?.number ?? Infinity) < turn.number;
-  return !(isOlder && releasedBefore >= RELEASED_MAX) && hasReached(to, from, turn.number);
-}
-
-/** Releases the suspects of a mailbox, if one turn of their receiver lasts until then. */
-export class SuspectCheck extends Deadline {
-  /** Whether the deadline has been added, and has not expired. */
-  isSet = false;
-  readonly #cell: Cell;
+/** Watches the handlers of one mailbox while tells wait for it. One check serves all of those tells. */
+export class StandstillWatch {
   readonly #queue: WaitingSenders;
-  readonly #turn: number;
-  readonly #passSize: number;
+  /** The next periodic check. */
+  #check: Check | undefined;
+  /** The tells that are checked without waiting for a standstill. */
+  #promptTells: Waiter[] = [];
+  /** The last turn in which suspects were released, and the size of its next pass. */
+  #releasedIn = -1;
+  #passSize = 0;
+  #loggedIn = -1;
 
-  /** Without a pass, the check does not wait. */
-  constructor(cell: Cell, passSize: number) {
-    super(passSize === 0 ? 0 : STANDSTILL_MS);
-    this.#cell = cell;
-    this.#queue = cell.mailbox.senderQueue;
-    this.#turn = cell.mailbox.taken;
-    this.#passSize = passSize;
+  constructor(queue: WaitingSenders) {
+    this.#queue = queue;
   }
 
-  /** Whether the receiver has begun another turn, or has passed its mailbox on. */
-  get isPast(): boolean {
-    const mailbox = this.#cell.mailboxIfAny;
-    return mailbox?.taken !== this.#turn || mailbox.senderQueueIfAny !== this.#queue;
+  /** Called while no sender waits, when the deadlines may have dropped the check. */
+  reset(): void {
+    this.#check = undefined;
+  }
+
+  add(tell: Waiter): void {
+    if (this.#check === undefined) this.#checkLater(tell.to, STANDSTILL_MS);
+    // While the overflow is in use, each handler may close the cycle again, and a second for each would add up.
+    if (!this.#queue.overflow?.used || this.#releasedIn === tell.to.loop.openTurn?.number) return;
+    if (this.#promptTells.push(tell) > 1) return;
+    tell.to.runtime.deadlines.add(new Check(0, () => this.#checkPromptly(), () => false));
+  }
+
+  #checkLater({ runtime: { clock, deadlines } }: Cell, delayMs: number, isInBackground = false): void {
+    const isDone = (): boolean => this.#check !== check || this.#queue.senders === 0;
+    const check: Check = new Check(delayMs, () => isDone() || this.#checkAll(), isDone);
+    this.#check = check;
+    if (isInBackground) scheduleInBackground(clock, delayMs, check.expire);
+    else deadlines.add(check);
+  }
+
+  #checkPromptly(): void {
+    const tells = this.#promptTells.splice(0).filter(({ isDone }) => !isDone);
+    // A worker may tell once more after its reply, while the turn lasts.
+    if (tells.length > 0) this.#release(tells, HAS_CONTEXTS ? RELEASED_MAX : 0);
+  }
+
+  #checkAll(): void {
+    this.#check = undefined;
+    const tells = this.#queue.waitingTells();
+    if (tells.length === 0) return;
+    // The mailbox of a key may have passed to another actor.
+    const cell = tells[0]!.to;
+    const { busyMs = Infinity, loop: { openTurn } } = cell;
+    if (busyMs < STANDSTILL_MS) return this.#checkLater(cell, Math.ceil(STANDSTILL_MS - busyMs));
+    if (openTurn !== undefined) {
+      this.#release(tells, this.#releasedIn === openTurn.number ? this.#passSize : FIRST_PASS);
+      const hang = this.#loggedIn === openTurn.number ? undefined : describeHang(cell, tells);
+      if (hang !== undefined) {
+        this.#loggedIn = openTurn.number;
+        warnOfDeadlock(cell, hang);
+      }
+    }
+    // The handler may still reach a sender that waits already. But a hang that was logged keeps no process alive.
+    this.#checkLater(cell, STANDSTILL_MS, busyMs >= STUCK_AFTER_MS);
+  }
+
+  /** Releases the suspects among `tells`, and lets `passSize` further ones follow. */
+  #release(tells: readonly Waiter[], passSize: number): void {
+    const cell = tells[0]!.to;
+    const turn = cell.loop.openTurn;
+    if (turn === undefined) return;
+    const covers = suspicionOf(cell, turn);
+    const suspects = tells.filter(covers);
+    if (suspects.length === 0) return;
+    this.#releasedIn = turn.number;
+    this.#passSize = Math.max(FIRST_PASS, 2 * passSize);
+    const overflow = Overflow.of(cell);
+    overflow.release(suspects, { lastTurn: cell.mailbox.taken, left: passSize, covers });
+    // Where senders are known, the graph finds the real cycles, and a mere suspicion must not cost a feed its tells.
+    if (HAS_CONTEXTS) return;
+    const unreleased = suspects.filter(({ isDone }) => !isDone);
+    if (unreleased.length > 0) overflow.refuseIfStuck(unreleased, [cell]);
+  }
+}
+
+/** A deadline that calls a function. */
+class Check extends Deadline {
+  override readonly expire: () => void;
+  readonly #isDone: () => boolean;
+
+  constructor(delayMs: number, expire: () => void, isDone: () => boolean) {
+    super(delayMs);
+    this.expire = expire;
+    this.#isDone = isDone;
   }
 
   override get isDone(): boolean {
-    return this.#queue.check !== this || (this.isPast && (!HAS_CONTEXTS || this.#queue.senders === 0));
-  }
-
-  set(): void {
-    if (!this.isSet) this.#cell.runtime.deadlines.add(this);
-    this.isSet = true;
-  }
-
-  override expire(): void {
-    const cell = this.#cell;
-    const queue = this.#queue;
-    this.isSet = false;
-    if (this.isPast) return cell.mailboxIfAny?.senderQueueIfAny === queue ? watch(cell, queue) : undefined;
-    const waiting: Waiter[] = [];
-    for (let at = queue.first; at !== undefined; at = at.next) if (!at.isDone && !at.isTurn) waiting.push(at);
-    const next = queue.check = new SuspectCheck(cell, 2 * this.#passSize || FIRST_PASS);
-    const suspects = cell.isBusy ? waiting.filter((tell) => tell.isForRoom && mayBeAwaited(tell)) : [];
-    if (suspects.length === 0) return;
-    const overflow = Overflow.of(cell);
-    // A worker may report once more after its reply, while this turn lasts.
-    const left = this.#passSize || (HAS_CONTEXTS ? RELEASED_MAX : 0);
-    overflow.release(suspects, { lastTurn: this.#turn, left, covers: HAS_CONTEXTS ? mayBeAwaited : () => true });
-    const unreleased = suspects.filter(({ isDone }) => !isDone);
-    if (unreleased.length === 0) return;
-    // Where senders are known, a mere suspicion must not cost a feed its tells.
-    if (HAS_CONTEXTS) return overflow.warnOfSuspect(unreleased[0]!);
-    overflow.refuseIfStuck(unreleased, [cell]);
-    if (unreleased.some(({ isDone }) => !isDone)) next.set();
+    return this.#isDone();
   }
 }

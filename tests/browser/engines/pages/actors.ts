@@ -7,7 +7,9 @@ import {
   ActorSystem,
   ask,
   type ContextOf,
+  LateReply,
   MethodActor,
+  replyStream,
   SupervisorStrategy,
   tell,
   whenIdle,
@@ -51,7 +53,58 @@ class Importer extends MethodActor {
   }
 }
 
+/** Tells `report` 300 times, which is more than a mailbox holds, while its caller waits in one of three ways. */
+class Encoder extends MethodActor {
+  async encode({ report, done }: { report(): Promise<unknown>; done(): void }): Promise<void> {
+    for (let frame = 0; frame < 300; frame++) await report();
+    done();
+  }
+  stream({ report }: { report(): Promise<unknown> }, ctx: ContextOf<Encoder>): ReadableStream<number> {
+    return replyStream(ctx, async function* () {
+      for (let frame = 0; frame < 300; frame++) {
+        await report();
+        yield frame;
+      }
+    });
+  }
+  delegate({ report }: { report(): Promise<unknown> }, ctx: ContextOf<Encoder>): LateReply {
+    const reply = new LateReply();
+    tell(ctx.spawnChild(() => new Encoder())).encode({ report, done: () => reply.resolve() });
+    return reply;
+  }
+}
+
+class Studio extends MethodActor {
+  #reports = 0;
+  async publish({ waitFor }: { waitFor: string }, ctx: ContextOf<Studio>): Promise<void> {
+    const encoder = ctx.spawnChild(() => new Encoder());
+    const report = () => ctx.address.doSend({ type: "progress" });
+    if (waitFor === "promise") await new Promise<void>((done) => tell(encoder).encode({ report, done }));
+    else if (waitFor === "LateReply") await ask(encoder).delegate({ report }, { timeout: Infinity });
+    else await (await ask(encoder).stream({ report })).pipeTo(new WritableStream());
+  }
+  progress(): void {
+    this.#reports++;
+  }
+  reports(): number {
+    return this.#reports;
+  }
+}
+
 const trials = {
+  /** Returns how many reports have arrived for each way to wait. */
+  async awaitReportingWorkers(): Promise<Record<string, number>> {
+    const system = new ActorSystem({ askTimeout: 20_000 });
+    const reports: Record<string, number> = {};
+    await Promise.all(["promise", "LateReply", "replyStream"].map(async (waitFor) => {
+      const studio = ask(system.spawn(() => new Studio()));
+      await studio.publish({ waitFor });
+      reports[waitFor] = await studio.reports();
+    }));
+    await system.shutdown();
+    return reports;
+  },
+
   /** Starts a tree whose first child is the slowest, and lets a failure restart the whole tree. */
   async superviseTree(): Promise<string[]> {
     const happened: string[] = [];

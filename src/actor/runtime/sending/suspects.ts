@@ -1,0 +1,82 @@
+/**
+ * Decides which waiting tells a handler that stands still may be waiting for.
+ *
+ * A worker that reports its progress looks like a feed whose receiver waits for a database. The difference is that the
+ * handler has reached the worker; see `contacts.ts`. Some feeds are reached too, and three conditions keep their
+ * backpressure. A worker that fails one of them hangs, which is logged.
+ * @module
+ */
+
+import { BLOCKED_AFTER_MS, RELEASED_MAX, STUCK_AFTER_MS } from "../../../base/limits.ts";
+import { HAS_CONTEXTS } from "../../../base/platform/async_context.ts";
+import type { Cell } from "../life/cell.ts";
+import { isWithin } from "../life/finishing.ts";
+import { cellsOf } from "../life/scope.ts";
+import { nameOf, type OpenTurn } from "../running/work.ts";
+import { Reach } from "./contacts.ts";
+import { enveloped, typeOf } from "./envelope.ts";
+import type { Waiter } from "./waiter.ts";
+import { awaitedBy } from "./waits.ts";
+
+/** Returns a test of whether the open turn of `cell` may await the sender of a tell. */
+export function suspicionOf(cell: Cell, turn: OpenTurn): (tell: Waiter) => boolean {
+  const { taken } = cell.mailbox;
+  // Without senders, all that is known is that the tell which closes a cycle begins to wait during the turn.
+  if (!HAS_CONTEXTS) return ({ waitsSince = taken }) => waitsSince === taken;
+  // A hook often starts its actor's feed.
+  if (turn.turn?.hook !== undefined) return () => false;
+  const reach = new Reach(cell, turn.number);
+  const { number } = turn;
+  const type = nameOf(turn);
+  return (tell) => {
+    // The rows of a feed wait for a handler of their own type.
+    if (typeOfTell(tell) === type) return false;
+    // An older handler may be an importer's loop, or the job before the awaited one, which needs only a few tells.
+    if (isOlder(tell, number) && tell.releasedBefore >= RELEASED_MAX) return false;
+    return isReached(tell, reach);
+  };
+}
+
+/** The text for the log, if the open turn of `cell` seems to hang with the sender of a tell that still waits. */
+export function describeHang(cell: Cell, tells: readonly Waiter[]): string | undefined {
+  const busyMs = cell.busyMs!;
+  if (!HAS_CONTEXTS || busyMs < BLOCKED_AFTER_MS) return undefined;
+  const turn = cell.loop.openTurn!;
+  const reach = new Reach(cell, turn.number);
+  // A drain is logged earlier, before it gives up on its actors.
+  const drained = neededByDrains(cell, reach);
+  const stuck = tells.find((tell) => {
+    if (tell.isDone || !tell.mayBeReleased) return false;
+    const isImporter = isOlder(tell, turn.number) && typeOfTell(tell) === nameOf(turn);
+    return drained.has(tell.from!) || (busyMs >= STUCK_AFTER_MS && !isImporter && isReached(tell, reach));
+  });
+  if (stuck === undefined) return undefined;
+  const sender = stuck.from!.id;
+  return `${sender} waits for room in the mailbox of ${cell.id}, whose "${turn.turn?.hook ?? nameOf(turn)}" has run ` +
+    `for ${Math.floor(busyMs / 1_000)} s. If that awaits work of ${sender}, both hang. Then pass its promise to ` +
+    "ctx.pipeToSelf() instead of awaiting it, or send the tells to a second actor";
+}
+
+/** The actors that must continue for the drains which `cell` has reached to end. */
+function neededByDrains(cell: Cell, reach: Reach): Set<Cell> {
+  const { runtime } = cell;
+  const roots = [...runtime.finishings?.keys() ?? []].filter((root) =>
+    root !== undefined && !isWithin(root, cell) && reach.includes(root)
+  );
+  const drained = roots.flatMap((root) => cellsOf({ runtime, root }));
+  return new Set([...drained, ...awaitedBy(drained)]);
+}
+
+/** Whether a tell is from another actor within reach. The graph shows the tells of an actor to itself. */
+function isReached({ from, to }: Waiter, reach: Reach): boolean {
+  return from !== undefined && from !== to && reach.includes(from);
+}
+
+/** Whether the sender of a tell runs a handler that began before the turn with this number. */
+function isOlder({ from }: Waiter, turn: number): boolean {
+  return (from?.loop.openTurn?.number ?? Infinity) < turn;
+}
+
+function typeOfTell({ queued }: Waiter): string {
+  return typeOf(enveloped(queued).message);
+}
