@@ -82,7 +82,7 @@ async function calls(): Promise<void> {
   const router = new MessageRouter();
   router.route(CounterProtocol, new LocalNode("floor").handler(counter, { name: "counter" }));
   const server = await RemoteServer.bind(LOCAL, router);
-  const remote = (await RemoteClient.connect({ ...LOCAL, port: server.address.port }))
+  const remote = (await RemoteClient.connect(server.address))
     .remoteAddr("counter", CounterProtocol);
 
   const [one, two] = [new ClusterNode("node-1", "127.0.0.1:0"), new ClusterNode("node-2", "127.0.0.1:0")];

@@ -32,11 +32,10 @@ async function measure(): Promise<void> {
   const ports = await startPeer(tls);
   const raw = await Deno.connect({ hostname: "127.0.0.1", port: ports.echo });
   raw.setNoDelay(true);
-  const local = { hostname: "127.0.0.1" };
   const clients = {
-    "": await RemoteClient.connect({ ...local, port: ports.plain }),
-    " with a key": await RemoteClient.connect({ ...local, port: ports.key, key: BENCH_KEY }),
-    " with mutual TLS": await RemoteClient.connect({ ...local, port: ports.tls, tls }),
+    "": await RemoteClient.connect(`127.0.0.1:${ports.plain}`),
+    " with a key": await RemoteClient.connect(`127.0.0.1:${ports.key}`, { key: BENCH_KEY }),
+    " with mutual TLS": await RemoteClient.connect(`127.0.0.1:${ports.tls}`, { tls }),
   };
   for (const [how, client] of Object.entries(clients)) {
     compareAsks(client, raw, how);

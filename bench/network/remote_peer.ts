@@ -42,10 +42,10 @@ if (import.meta.main) {
   const counter = system.spawn(() => new Counter());
   const node = new LocalNode("bench");
   const router = new MessageRouter().route(CounterProtocol, node.handler(counter, { name: "counter" }));
-  const local = { hostname: "127.0.0.1", port: 0 };
+  const local = "127.0.0.1:0";
   const plain = await RemoteServer.bind(local, router);
-  const key = await RemoteServer.bind({ ...local, key: BENCH_KEY }, router);
-  const mutual = await RemoteServer.bind({ ...local, tls }, router);
+  const key = await RemoteServer.bind(local, { key: BENCH_KEY }, router);
+  const mutual = await RemoteServer.bind(local, { tls }, router);
   const ports: PeerPorts = {
     echo: listener.addr.port,
     plain: plain.address.port,

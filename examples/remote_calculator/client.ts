@@ -23,7 +23,7 @@ import { CalculatorProtocol } from "./messages.ts";
 
 const port = readPort(Deno.args, "remote_calculator/client.ts", 8_080);
 try {
-  await using client = await RemoteClient.connect({ hostname: "127.0.0.1", port });
+  await using client = await RemoteClient.connect(`127.0.0.1:${port}`);
   const calculator = client.remoteAddr("calculator", CalculatorProtocol);
 
   await calculator.doSend({ type: "clear" }); // a tell: no reply, but it waits while the calculator is overloaded

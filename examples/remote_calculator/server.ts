@@ -30,7 +30,7 @@ const calculator = system.spawn(() => new Calculator());
 const node = new LocalNode("calc-server");
 const router = new MessageRouter().route(CalculatorProtocol, node.handler(calculator, { name: "calculator" }));
 try {
-  await using server = await RemoteServer.bind({ hostname: "127.0.0.1", port }, router);
+  await using server = await RemoteServer.bind(`127.0.0.1:${port}`, router);
   console.log(`Listening on ${server.address.hostname}:${server.address.port}`);
   console.log(`In another terminal: deno run --allow-net examples/remote_calculator/client.ts ${server.address.port}`);
   await stopSignal;

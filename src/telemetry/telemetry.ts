@@ -41,12 +41,6 @@ export interface TelemetryOptions {
    * @default {true}
    */
   readonly metrics?: boolean;
-  /**
-   * Only `false` is accepted: the direction attribute of frames and bytes is always `cinema.io.direction`.
-   *
-   * @default {false}
-   */
-  readonly legacyAttributes?: false;
 }
 
 /** A handle to running telemetry. Disposing of it, as `using` does, is the same as `stop()`. */
@@ -187,11 +181,8 @@ function attributesOf({ target, messageType, server }: RemoteMessage): Attribute
  */
 export function startTelemetry(options?: TelemetryOptions): Telemetry {
   const names = ["spans", "metrics"];
-  refuseUnknown({ call: "startTelemetry()", names, flags: names, unlisted: ["legacyAttributes"] }, options);
-  const { spans = true, metrics = true, legacyAttributes } = options ?? {};
-  if (legacyAttributes) {
-    throw new TypeError("Cannot use legacyAttributes: remove it, and query the attribute cinema.io.direction");
-  }
+  refuseUnknown({ call: "startTelemetry()", names, flags: names }, options);
+  const { spans = true, metrics = true } = options ?? {};
   if (currentInstrument() !== undefined) throw new CinemaError("Cannot start telemetry: it is already running");
   const guard = new Guard();
   const meters = metrics ? guard.get(() => new Meters(guard), undefined) : undefined;

@@ -1,6 +1,6 @@
 // Every public call that takes options refuses those that it cannot use.
 
-import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { ClusterClient } from "../../cluster/mod.ts";
 import { observer, serveObserver } from "../../src/observer/mod.ts";
 import { startTelemetry } from "../../src/telemetry/mod.ts";
@@ -183,9 +183,9 @@ test("the calls of servers, clients and nodes refuse options that they cannot us
     pool: [(o) => clusterClient.pool("desk", DeskProtocol, o), "routing"],
     Threads: [(o) => Threads.start({ url: "file:///none.ts" } as never, o), "count"],
   }, (promise) => cluster.run(promise));
-  const whole = { ...endpoint, hostname: "s", port: 2 };
-  await assertRejects(() => RemoteServer.bind(whole, { key: "" } as never), TypeError, "options, router");
-  await assertRejects(() => RemoteClient.connect({ ...whole, compat: "rust" as never }), TypeError, "cinema-rs-0.1");
+  await assertRejects(() => RemoteServer.bind("s:2", endpoint, { key: "" } as never), TypeError, "options, router");
+  const unknownCompat = { ...endpoint, compat: "rust" as never };
+  await assertRejects(() => RemoteClient.connect("s:2", unknownCompat), TypeError, "cinema-rs-0.1");
   await cluster.run(Promise.all([client.close(), server.shutdown()]));
 });
 
@@ -364,10 +364,4 @@ test("the calls of gateways, their clients and the tools refuse options that the
   });
   client.close();
   assertThrows(() => browser.connect("ws://127.0.0.1:1", {} as never), TypeError, "the options come after it");
-});
-
-test("startTelemetry() accepts legacyAttributes: false, and says what replaces true", () => {
-  startTelemetry({ legacyAttributes: false }).stop();
-  const error = assertThrows(() => startTelemetry({ legacyAttributes: true as never }), TypeError);
-  assertStringIncludes(error.message, "cinema.io.direction");
 });

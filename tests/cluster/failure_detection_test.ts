@@ -108,7 +108,8 @@ heavyTest("the sides of a long partition merge into one cluster when the network
 Deno.test("a seed that is a plain server rather than a cluster node is reported and retried", async () => {
   await using cluster = new Cluster();
   const server = await RemoteServer.bind(
-    { hostname: "a", port: 7000, transport: cluster.hosts.of("a"), clock: cluster.clock },
+    "a:7000",
+    { transport: cluster.hosts.of("a"), clock: cluster.clock },
     new MessageRouter(),
   );
   const node = cluster.node("b");

@@ -58,9 +58,9 @@ Deno.test("an error that comes through two nodes, local actors and a LateReply k
   await using system = new ActorSystem({ onUnobservedFailure: () => {} });
   const serve = (actor: ActorRef<Work>, port: number) => {
     const handler = new LocalNode(`node-${port}`).handler(actor, { name: "worker" });
-    return RemoteServer.bind({ hostname: "h", port, transport }, new MessageRouter().route(WorkProtocol, handler));
+    return RemoteServer.bind(`h:${port}`, { transport }, new MessageRouter().route(WorkProtocol, handler));
   };
-  const connect = (port: number) => RemoteClient.connect({ hostname: "h", port, transport });
+  const connect = (port: number) => RemoteClient.connect(`h:${port}`, { transport });
   const strategy = SupervisorStrategy.resume;
   const between = (next: ActorRef<Work>) => system.spawn(() => new Between(next), { strategy });
   await using far = await serve(system.spawn(() => new Last(), { strategy }), 1);
@@ -84,9 +84,9 @@ Deno.test("a huge error message is truncated with an ellipsis and fails only its
   const worker = system.spawn(() => new Last(), { strategy: SupervisorStrategy.resume });
   const router = new MessageRouter().route(WorkProtocol, new LocalNode("node").handler(worker, { name: "worker" }));
   for (const frameBytesMax of [4_096, 8_192, undefined]) {
-    const options = { hostname: "h", port: 1, transport, ...frameBytesMax !== undefined && { frameBytesMax } };
-    await using server = await RemoteServer.bind({ ...options, frameBytesMax: 1_000_000 }, router);
-    await using client = await RemoteClient.connect(options);
+    const options = { transport, ...frameBytesMax !== undefined && { frameBytesMax } };
+    await using server = await RemoteServer.bind("h:1", { transport, frameBytesMax: 1_000_000 }, router);
+    await using client = await RemoteClient.connect("h:1", options);
     for (const character of ["x", "\u00fc", "\u6771", "\u{1F600}"]) {
       for (const how of ["reject", "throw", "late"] as const) {
         const text = character.repeat(100_000);

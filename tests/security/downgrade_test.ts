@@ -74,7 +74,7 @@ Deno.test("a client with a key never sends messages to a server without one", as
   const client = await keyed.connect({ outageTimeout: 300 });
   const { events } = client;
   await keyed.server.shutdown({ timeout: 0 });
-  const plain = await RemoteServer.bind({ hostname: "keyed", port: 7001, transport }, keyed.router);
+  const plain = await RemoteServer.bind("keyed:7001", { transport }, keyed.router);
   // Until then it may still put messages on the connection that is going, where nobody else reads them either.
   for await (const { kind } of events) if (kind === "disconnected") break;
   const results = await Promise.all(
@@ -91,19 +91,18 @@ Deno.test("a client with TLS talks to no server without it, and the other way ro
   await using plain = await RemoteServer.bind({ hostname: "127.0.0.1", port: 0 }, new MessageRouter());
   const { port } = plain.address;
   await assertRejects(
-    () => RemoteClient.connect({ hostname: "127.0.0.1", port, tls, connectTimeout: 500 }),
+    () => RemoteClient.connect(`127.0.0.1:${port}`, { tls, connectTimeout: 500 }),
     ConnectError,
   );
-  await using secure = await RemoteServer.bind({ hostname: "127.0.0.1", port: 0, tls }, new MessageRouter());
-  const address = { hostname: "127.0.0.1", port: secure.address.port, connectTimeout: 500 };
-  await assertRejects(() => RemoteClient.connect(address), ConnectError);
+  await using secure = await RemoteServer.bind("127.0.0.1:0", { tls }, new MessageRouter());
+  await assertRejects(() => RemoteClient.connect(secure.address, { connectTimeout: 500 }), ConnectError);
 });
 
 Deno.test("Cinema-rs mode is refused with a key or on a public interface by default", async () => {
-  const at = { hostname: "127.0.0.1", port: 0, compat: "cinema-rs-0.1" } as const;
-  await assertRejects(() => RemoteServer.bind({ ...at, key }, new MessageRouter()), TypeError);
-  await assertRejects(() => RemoteClient.connect({ ...at, port: 1, key }), TypeError);
-  await assertRejects(() => RemoteServer.bind({ ...at, hostname: "0.0.0.0" }, new MessageRouter()), BindError);
+  const compat = "cinema-rs-0.1";
+  await assertRejects(() => RemoteServer.bind("127.0.0.1:0", { compat, key }, new MessageRouter()), TypeError);
+  await assertRejects(() => RemoteClient.connect("127.0.0.1:1", { compat, key }), TypeError);
+  await assertRejects(() => RemoteServer.bind("0.0.0.0:0", { compat }, new MessageRouter()), BindError);
   await using node = new ClusterNode("one", "127.0.0.1:0", { key });
   await node.join([]);
   await assertRejects(() => node.startCompatServer(0, { hostname: "0.0.0.0", advertise: "127.0.0.1:1" }), BindError);

@@ -78,7 +78,7 @@ Deno.test("a server's unread event stream stays bounded under a flood of bad mes
 Deno.test("a client's unread event stream stays bounded under a flood of stray replies", async () => {
   const transport = new MemoryNetwork();
   const listener = await transport.listen({ hostname: "server", port: 7000 });
-  const connecting = RemoteClient.connect({ hostname: "server", port: 7000, transport });
+  const connecting = RemoteClient.connect("server:7000", { transport });
   const server = (await listener.accept())!;
   await server.read();
   const welcome = { step: "welcome", version: 1, node: "s", uid: "s", frameBytesMax: 1_000_000 } as const;

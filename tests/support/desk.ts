@@ -8,6 +8,7 @@ import {
   type SpawnOptions,
 } from "../../mod.ts";
 import {
+  type Address,
   type BindOptions,
   type ConnectOptions,
   json,
@@ -150,27 +151,20 @@ export class Office implements AsyncDisposable {
   }
 
   /** Starts listening. The first call picks a free port, and later calls reuse it. */
-  async bind(options: Partial<BindOptions> = {}): Promise<RemoteServer> {
+  async bind(options: BindOptions & Partial<Address> = {}): Promise<RemoteServer> {
     const { signal: _, ...both } = this.#options;
-    const server = await RemoteServer.bind(
-      { hostname: "127.0.0.1", port: this.#port, ...both, ...options },
-      this.router,
-    );
+    const { hostname = "127.0.0.1", port = this.#port, ...own } = options;
+    const server = await RemoteServer.bind({ hostname, port }, { ...both, ...own }, this.router);
     this.#servers.push(server);
     this.#port = server.address.port;
     return server;
   }
 
   /** Connects a client, which is closed on disposal. */
-  async connect(options: Partial<ConnectOptions> = {}): Promise<RemoteClient> {
-    const client = await RemoteClient.connect({
-      hostname: "127.0.0.1",
-      port: this.#port,
-      // Long enough not to expire on a busy machine.
-      askTimeout: 60_000,
-      ...this.#options,
-      ...options,
-    });
+  async connect(options: ConnectOptions & Partial<Address> = {}): Promise<RemoteClient> {
+    const { hostname = "127.0.0.1", port = this.#port, ...own } = options;
+    // The timeout is long enough not to expire on a busy machine.
+    const client = await RemoteClient.connect({ hostname, port }, { askTimeout: 60_000, ...this.#options, ...own });
     this.clients.push(client);
     return client;
   }

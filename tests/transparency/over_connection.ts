@@ -18,7 +18,7 @@ export async function assertLawOver(
 ): Promise<void> {
   using _ = recordLog();
   await using system = new ActorSystem();
-  await using server = await RemoteServer.bind({ hostname, port: 0, ...options });
+  await using server = await RemoteServer.bind({ hostname, port: 0 }, options);
   serve(system, server, ["there", "elsewhere"]);
   await using clients = new ConnectionPool({ ...options, askTimeout: HANG_MS });
   const stages = remoteStages("client", system, await clients.connect(server.address));

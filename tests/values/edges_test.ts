@@ -68,8 +68,8 @@ async function remote(served = Open, asked = Open, frameBytesMax = 1 << 20) {
   const system = stack.use(new ActorSystem({ onUnobservedFailure: () => {} }));
   const handler = new LocalNode("there").handler(system.spawn(() => new Runner()), { name: "runner" });
   const router = new MessageRouter().route(served, handler);
-  const server = stack.use(await RemoteServer.bind({ hostname: "there", port: 0, transport }, router));
-  const client = stack.use(await RemoteClient.connect({ ...server.address, transport, frameBytesMax }));
+  const server = stack.use(await RemoteServer.bind("there:0", { transport }, router));
+  const client = stack.use(await RemoteClient.connect(server.address, { transport, frameBytesMax }));
   const send = (value?: unknown) => client.remoteAddr("runner", asked).send({ type: "run", value });
   return Object.assign(stack, { send });
 }

@@ -103,8 +103,8 @@ export async function openOthers(): Promise<Others> {
   const transport = new MemoryNetwork();
   const handler = new LocalNode("there").handler(stack.use(newSystem()).spawn(() => new Clerk()), { name: "clerk" });
   const router = new MessageRouter().route(ClerkProtocol, handler);
-  const server = stack.use(await RemoteServer.bind({ hostname: "there", port: 0, transport }, router));
-  const client = stack.use(await RemoteClient.connect({ ...server.address, transport }));
+  const server = stack.use(await RemoteServer.bind("there:0", { transport }, router));
+  const client = stack.use(await RemoteClient.connect(server.address, { transport }));
   const threads = stack.use(await Threads.start(ClerkThreads, { count: 1, askTimeout: 60_000 }));
   const store = new AuditedStore();
   const start = async (id: string, seeds: string[]) => {

@@ -14,13 +14,13 @@ export class Echo extends MethodActor {
 export const EchoProtocol: Protocol<MessagesOf<Echo>> = protocol(Echo, ["echo"]);
 
 export async function serve({ tls }: Setup, security: Security = tls ? { tls } : {}): Promise<number> {
-  const server = await RemoteServer.bind({ hostname, port: 0, ...security });
+  const server = await RemoteServer.bind(`${hostname}:0`, security);
   server.register("echo", new ActorSystem().spawn(() => new Echo()), EchoProtocol);
   return server.address.port;
 }
 
 export async function connect({ port, tls }: Setup, security: Security = tls ? { tls } : {}): Promise<Call> {
-  const client = await RemoteClient.connect({ hostname, port, ...security });
+  const client = await RemoteClient.connect(`${hostname}:${port}`, security);
   const actor = ask(client.remoteAddr("echo", EchoProtocol));
   return (_, value) => actor.echo({ value });
 }

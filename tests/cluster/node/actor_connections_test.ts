@@ -46,7 +46,7 @@ class Stage implements AsyncDisposable {
   async serve(id: string): Promise<void> {
     const desk = this.#system.spawn(() => new Desk([], this.gates));
     const router = new MessageRouter().route(DeskProtocol, new LocalNode(id).handler(desk, { name: "desk" }));
-    this.#servers.push(await RemoteServer.bind({ hostname: id, port: 1, transport: this.#network }, router));
+    this.#servers.push(await RemoteServer.bind({ hostname: id, port: 1 }, { transport: this.#network }, router));
   }
 
   /** The client of a node, once its connection has been made. */

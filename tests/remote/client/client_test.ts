@@ -39,7 +39,7 @@ Deno.test("connect() can be aborted", async () => {
   const stop = new AbortController();
   stop.abort(new Error("enough"));
   await assertRejects(
-    () => RemoteClient.connect({ hostname: "127.0.0.1", port: 1, signal: stop.signal }),
+    () => RemoteClient.connect("127.0.0.1:1", { signal: stop.signal }),
     Error,
     "enough",
   );
@@ -260,7 +260,7 @@ Deno.test("RemoteServer.bind() rejects with BindError and its cause if the port 
 Deno.test("a client disconnects from a silent server after silenceTimeout", async () => {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr;
-  const connecting = RemoteClient.connect({ hostname: "127.0.0.1", port, silenceTimeout: 30 });
+  const connecting = RemoteClient.connect(`127.0.0.1:${port}`, { silenceTimeout: 30 });
   using _silent = await RawPeer.welcome(listener);
   await using client = await connecting;
   const { error } = await next(client, "disconnected");

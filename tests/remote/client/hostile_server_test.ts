@@ -41,7 +41,7 @@ class Scene implements AsyncDisposable {
 
   static async open(options: Partial<ConnectOptions> = {}): Promise<Scene> {
     const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-    const connecting = RemoteClient.connect({ hostname: "127.0.0.1", port: listener.addr.port, ...options });
+    const connecting = RemoteClient.connect(`127.0.0.1:${listener.addr.port}`, options);
     const server = await RawPeer.welcome(listener);
     return new Scene(listener, server, await connecting);
   }
@@ -138,7 +138,7 @@ Deno.test("connect() rejects after connectTimeout if the server never answers th
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr;
   await assertRejects(
-    () => RemoteClient.connect({ hostname: "127.0.0.1", port, connectTimeout: 30 }),
+    () => RemoteClient.connect(`127.0.0.1:${port}`, { connectTimeout: 30 }),
     ConnectError,
     "within 30 ms",
   );

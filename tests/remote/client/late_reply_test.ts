@@ -78,8 +78,8 @@ async function open() {
   const addr = system.spawn(() => shelf);
   const router = new MessageRouter().route(ShelfProtocol, new LocalNode("shop").handler(addr, { name: "shelf" }));
   const transport = new MemoryNetwork();
-  const server = await RemoteServer.bind({ hostname: "shop", port: 1, transport }, router);
-  const client = await RemoteClient.connect({ ...server.address, transport });
+  const server = await RemoteServer.bind("shop:1", { transport }, router);
+  const client = await RemoteClient.connect(server.address, { transport });
   return {
     clock,
     system,

@@ -92,8 +92,8 @@ Deno.test("A message in JSON that does not pass its check is refused, and no han
   await using system = new ActorSystem();
   const router = new MessageRouter()
     .route(Strict, new LocalNode("shelves").handler(system.spawn(() => new Shelf()), { name: "shelf" }));
-  await using server = await RemoteServer.bind({ hostname: "here", port: 0, transport }, router);
-  await using client = await RemoteClient.connect({ ...server.address, transport });
+  await using server = await RemoteServer.bind("here:0", { transport }, router);
+  await using client = await RemoteClient.connect(server.address, { transport });
   const shelf = client.remoteAddr("shelf", Loose);
 
   assertEquals(await shelf.send({ type: "store", key: "a", value: { n: [1] } }), undefined);

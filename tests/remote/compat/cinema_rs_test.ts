@@ -82,7 +82,7 @@ class Pair implements AsyncDisposable {
       name: "calculator",
     });
     const router = new MessageRouter().route(CalculatorProtocol, calculator);
-    pair.server = await RemoteServer.bind({ ...local, compat }, router);
+    pair.server = await RemoteServer.bind(local, { compat }, router);
     pair.peer = await RawPeer.connect(pair.server.address.port);
     return pair;
   }
@@ -151,7 +151,7 @@ Deno.test("a Cinema-rs ask to a rejecting, failing or ended actor gets no reply 
 Deno.test("RemoteClient in compat mode sends the same request bytes as a Cinema-rs client", async () => {
   using listener = Deno.listen(local);
   const node = new LocalNode("calc-client");
-  await using client = await RemoteClient.connect({ ...local, port: listener.addr.port, compat, node });
+  await using client = await RemoteClient.connect({ ...local, port: listener.addr.port }, { compat, node });
   using peer = new RawPeer(await listener.accept());
   const calculator = client.remoteAddr("calculator", CalculatorProtocol);
   const asked = calculator.sendEnvelope({ type: "add", n: 5 });
@@ -164,7 +164,7 @@ Deno.test("RemoteClient in compat mode sends the same request bytes as a Cinema-
 
 Deno.test("an ask that a Cinema-rs server ignores times out, and the connection stays usable", async () => {
   using listener = Deno.listen(local);
-  await using client = await RemoteClient.connect({ ...local, port: listener.addr.port, compat });
+  await using client = await RemoteClient.connect({ ...local, port: listener.addr.port }, { compat });
   using peer = new RawPeer(await listener.accept());
   const calculator = client.remoteAddr("calculator", CalculatorProtocol);
   await assertRejects(() => calculator.send({ type: "add", n: 1 }, { timeout: 10 }), AskTimeoutError);
@@ -181,7 +181,7 @@ Deno.test("an ask that a Cinema-rs server ignores times out, and the connection 
 
 Deno.test("close() flushes a pending tell to a Cinema-rs server", async () => {
   using listener = Deno.listen(local);
-  const client = await RemoteClient.connect({ ...local, port: listener.addr.port, compat });
+  const client = await RemoteClient.connect({ ...local, port: listener.addr.port }, { compat });
   using peer = new RawPeer(await listener.accept());
   assertEquals(await client.remoteAddr("calculator", CalculatorProtocol).doSend({ type: "clear" }), "sent");
   await deadline(client.close({ timeout: Infinity }), HANG_MS);
@@ -191,7 +191,7 @@ Deno.test("close() flushes a pending tell to a Cinema-rs server", async () => {
 Deno.test("native and Cinema-rs modes refuse each other without downgrading", async () => {
   await using pair = await Pair.open();
   const { port } = pair.server.address;
-  await assertRejects(() => RemoteClient.connect({ ...local, port, connectTimeout: 50 }));
+  await assertRejects(() => RemoteClient.connect({ ...local, port }, { connectTimeout: 50 }));
   await using ours = await RemoteServer.bind(local, new MessageRouter());
   const events = recordAll(ours.events);
   using peer = await RawPeer.connect(ours.address.port);
@@ -202,8 +202,8 @@ Deno.test("native and Cinema-rs modes refuse each other without downgrading", as
 
 Deno.test("bind() and connect() reject a key in Cinema-rs mode", async () => {
   const key = "x".repeat(32);
-  await assertRejects(() => RemoteServer.bind({ ...local, compat, key }, new MessageRouter()), TypeError, "key");
-  await assertRejects(() => RemoteClient.connect({ ...local, compat, key }), TypeError, "key");
+  await assertRejects(() => RemoteServer.bind(local, { compat, key }, new MessageRouter()), TypeError, "key");
+  await assertRejects(() => RemoteClient.connect(local, { compat, key }), TypeError, "key");
 });
 
 Deno.test("a Cinema-rs client reaches only the named actor when several accept its message type", async () => {
@@ -214,7 +214,7 @@ Deno.test("a Cinema-rs client reaches only the named actor when several accept i
   const router = new MessageRouter()
     .route(CalculatorProtocol, node.handler(other, { name: "other" }))
     .route(CalculatorProtocol, node.handler(calculator, { name: "calculator" }));
-  await using server = await RemoteServer.bind({ ...local, compat }, router);
+  await using server = await RemoteServer.bind(local, { compat }, router);
   const events = recordAll(server.events);
   using peer = await RawPeer.connect(server.address.port);
   await peer.write(fromHex(REQUEST));
@@ -261,7 +261,7 @@ Deno.test("a queued ask is cancelled when its Cinema-rs client disconnects", asy
   });
   const slow = system.spawn(() => new Slow());
   const router = new MessageRouter().route(SlowProtocol, new LocalNode("calc-server").handler(slow, { name: "slow" }));
-  await using server = await RemoteServer.bind({ ...local, compat }, router);
+  await using server = await RemoteServer.bind(local, { compat }, router);
   const ended = (async () => {
     for await (const { kind } of server.events) if (kind === "disconnected") return;
   })();
@@ -281,7 +281,7 @@ Deno.test("a default route that returns undefined sends no reply to a Cinema-rs 
     if (messageType === "news") return undefined;
     return new TextEncoder().encode(messageType === "empty" ? "" : "answer");
   });
-  await using server = await RemoteServer.bind({ ...local, compat }, router);
+  await using server = await RemoteServer.bind(local, { compat }, router);
   using peer = await RawPeer.connect(server.address.port);
   await peer.send(
     ...["news", "empty", "news", "call"].map((messageType, n) => ({ messageType, correlationId: n + 1 })),
@@ -298,7 +298,7 @@ Deno.test({
     await using system = new ActorSystem({ onUnobservedFailure: ({ error }) => reported.resolve(String(error)) });
     const calculator = new LocalNode("n").handler(system.spawn(() => new Calculator()), { name: "calculator" });
     const router = new MessageRouter().route(CalculatorProtocol, calculator);
-    await using server = await RemoteServer.bind({ ...local, compat }, router);
+    await using server = await RemoteServer.bind(local, { compat }, router);
     using peer = await RawPeer.connect(server.address.port);
     const events = server.events.values();
     await peer.send({ messageType: "calc.Add", payload: new Uint8Array([0x08, 13]), correlationId: 1 });

@@ -108,7 +108,7 @@ async function dialTo(network: MemoryNetwork): Promise<Dialled> {
 Deno.test("a channel fails with a clear error if the server is not a cluster node", async () => {
   const network = new MemoryNetwork();
   const clock = new ManualClock();
-  await using _server = await RemoteServer.bind({ ...AT, transport: network, clock }, new MessageRouter());
+  await using _server = await RemoteServer.bind(AT, { transport: network, clock }, new MessageRouter());
   const channel = new Channel(await dialTo(network), new ManualClock(), () => {});
   const ended = channel.run();
   channel.say(bytesOf("hello"));
@@ -130,7 +130,7 @@ Deno.test("a server handles channel payloads and client messages on one port", a
   const ended = channel.run();
   channel.say(bytesOf("hello"));
   assertEquals(await answers.promise, "a, hello");
-  await using client = await RemoteClient.connect({ ...AT, transport: network });
+  await using client = await RemoteClient.connect(AT, { transport: network });
   assertEquals(await client.remoteAddr("desk", DeskProtocol).send({ type: "echo", text: "both" }), "both");
   channel.close();
   await ended;
@@ -146,7 +146,7 @@ Deno.test("a server still reads its channel while backpressure pauses its client
   const identity = { node: "b", uid: "7", channel: echo };
   const options = { ...AT, transport: network, serverReceiveBytesMax: 10_000 };
   await using _server = await bindNode(options, router, identity);
-  await using client = await RemoteClient.connect({ ...AT, transport: network });
+  await using client = await RemoteClient.connect(AT, { transport: network });
   const addr = client.remoteAddr("desk", DeskProtocol);
   const held = addr.send({ type: "wait", gate: "later" });
   const padding = "x".repeat(1_000);

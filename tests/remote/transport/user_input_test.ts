@@ -53,7 +53,7 @@ Deno.test("bind() and connect() reject an invalid host or port and quote it", as
   for (const [hostname, port, text] of wrong) {
     const address = { hostname, port } as { hostname: string; port: number };
     for (const insecure of [false, true]) {
-      await assertRejects(() => RemoteServer.bind({ ...address, insecure }, new MessageRouter()), BindError, text);
+      await assertRejects(() => RemoteServer.bind(address, { insecure }, new MessageRouter()), BindError, text);
     }
     await assertRejects(() => RemoteClient.connect(address), ConnectError, text);
   }
@@ -78,8 +78,8 @@ const SAVED: Record<string, (text: string) => string> = {
 for (const [what, save] of Object.entries(SAVED)) {
   Deno.test(`certificates and keys with ${what} work as clean ones`, async () => {
     const saved = { cert: save(pair.cert), key: save(pair.key), ca: save(authority.cert) };
-    await using server = await RemoteServer.bind({ ...local, tls: saved }, new MessageRouter());
-    await using client = await RemoteClient.connect({ ...server.address, tls: saved });
+    await using server = await RemoteServer.bind(local, { tls: saved }, new MessageRouter());
+    await using client = await RemoteClient.connect(server.address, { tls: saved });
     assert(client.isConnected);
   });
 }
@@ -94,33 +94,32 @@ Deno.test("bind() and connect() reject a mismatched TLS key or a corrupt PEM fil
     [{ cert: [..."\ufffd", ...pair.cert].join("\0"), key: pair.key }, "save it as UTF-8"],
   ];
   for (const [tls, text] of wrong) {
-    await assertRejects(() => RemoteServer.bind({ ...local, tls }, new MessageRouter()), TypeError, text);
-    const client = { ...local, port: 1, tls: { ...tls, ca: authority.cert } };
-    await assertRejects(() => RemoteClient.connect(client), TypeError, text);
+    await assertRejects(() => RemoteServer.bind(local, { tls }, new MessageRouter()), TypeError, text);
+    const client = { tls: { ...tls, ca: authority.cert } };
+    await assertRejects(() => RemoteClient.connect("127.0.0.1:1", client), TypeError, text);
   }
 });
 
 Deno.test("a TLS server emits a refused event for a client without a certificate", async () => {
   const tls = { ...pair, ca: authority.cert };
-  await using server = await RemoteServer.bind({ ...local, tls }, new MessageRouter());
+  await using server = await RemoteServer.bind(local, { tls }, new MessageRouter());
   const events = server.events.getReader();
-  await assertRejects(() => RemoteClient.connect({ ...server.address, tls: { ca: authority.cert } }), ConnectError);
+  await assertRejects(() => RemoteClient.connect(server.address, { tls: { ca: authority.cert } }), ConnectError);
   const { value } = await events.read() as { value: ServerEvent };
   assertEquals(value.kind, "refused");
   await events.cancel();
 });
 
 Deno.test("TLS without `ca` listens only on loopback, unless a key or `insecure` is given", async () => {
-  const open = { hostname: "0.0.0.0", port: 0 };
-  const bind = async (options: object) => {
-    await using server = await RemoteServer.bind({ ...open, ...options }, new MessageRouter());
+  const bind = async (options: object, address = "0.0.0.0:0") => {
+    await using server = await RemoteServer.bind(address, options, new MessageRouter());
     return server.address.port > 0;
   };
   const { message } = await assertRejects(() => bind({ tls: pair }), BindError, "with tls alone");
   for (const remedy of ["`tls.ca`", "`key`", "`insecure: true`"]) assertStringIncludes(message, remedy);
   const unchecked = { ...pair, ca: authority.cert, requestCert: false };
   await assertRejects(() => bind({ tls: unchecked }), BindError, "with tls alone");
-  assert(await bind({ tls: pair, hostname: "127.0.0.1" }));
+  assert(await bind({ tls: pair }, "127.0.0.1:0"));
   assert(await bind({ tls: pair, key: "k".repeat(32) }));
   assert(await bind({ tls: { ...pair, ca: authority.cert } }));
   assert(await bind({ tls: pair, insecure: true }));
@@ -129,7 +128,8 @@ Deno.test("TLS without `ca` listens only on loopback, unless a key or `insecure`
 });
 
 Deno.test("a custom transport may use an address that is no host name", async () => {
-  const options = { hostname: "sockets/app", port: 1, transport: new MemoryNetwork() };
-  await using _server = await RemoteServer.bind(options, new MessageRouter());
-  await using _client = await RemoteClient.connect(options);
+  const address = { hostname: "sockets/app", port: 1 };
+  const options = { transport: new MemoryNetwork() };
+  await using _server = await RemoteServer.bind(address, options, new MessageRouter());
+  await using _client = await RemoteClient.connect(address, options);
 });

@@ -98,10 +98,10 @@ for (const options of [{}, { key: "0123456789abcdef".repeat(4) }]) {
         return { bytes };
       }
     }
-    const endpoint = { hostname: "127.0.0.1", port: 1, transport: new MemoryNetwork(), ...options };
+    const endpoint = { transport: new MemoryNetwork(), ...options };
     await using system = new ActorSystem();
-    await using server = await RemoteServer.bind(endpoint);
-    await using client = await RemoteClient.connect({ ...endpoint, askTimeout: Infinity });
+    await using server = await RemoteServer.bind("127.0.0.1:1", endpoint);
+    await using client = await RemoteClient.connect("127.0.0.1:1", { ...endpoint, askTimeout: Infinity });
     // This codec hands the program a view of the frame's own buffer.
     const viewing = { encode: ({ bytes }: { bytes: Uint8Array }) => bytes, decode: (bytes: Uint8Array) => ({ bytes }) };
     const addrs = [

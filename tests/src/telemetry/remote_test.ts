@@ -155,7 +155,7 @@ Deno.test("without telemetry, with spans left out, and to a Cinema-rs peer, no t
     using listener = Deno.listen(local);
     const compat = how === "compat" ? { compat: "cinema-rs-0.1" } as const : {};
     const [client, peer] = await Promise.all([
-      RemoteClient.connect({ ...local, port: listener.addr.port, ...compat }),
+      RemoteClient.connect({ ...local, port: listener.addr.port }, compat),
       how === "compat" ? listener.accept().then((connection) => new RawPeer(connection)) : RawPeer.welcome(listener),
     ]);
     using _peer = peer;

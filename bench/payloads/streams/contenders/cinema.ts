@@ -15,13 +15,13 @@ class Feeder extends MethodActor {
 const Feeders = protocol(Feeder, ["open"]);
 
 export async function serve({ tls }: Setup, security: Security = tls ? { tls } : {}): Promise<number> {
-  const server = await RemoteServer.bind({ hostname, port: 0, ...security });
+  const server = await RemoteServer.bind(`${hostname}:0`, security);
   server.register("feeder", new ActorSystem().spawn(() => new Feeder()), Feeders);
   return server.address.port;
 }
 
 export async function connect({ port, tls }: Setup, security: Security = tls ? { tls } : {}): Promise<Open> {
-  const client = await RemoteClient.connect({ hostname, port, ...security });
+  const client = await RemoteClient.connect(`${hostname}:${port}`, security);
   const feeder = ask(client.remoteAddr("feeder", Feeders));
   return (feed) => feeder.open(feed);
 }

@@ -68,10 +68,10 @@ for (const method of ["send", "doSend", "trySend"] as const) {
     await using system = new ActorSystem();
     const probe = new TestProbe<Ping>(system, { reply: () => {} });
     const Pings = protocol<Ping>({ ping: { name: "Ping", request: json() } });
-    const at = { hostname: "pings", port: 7000, transport: new MemoryNetwork() };
+    const transport = new MemoryNetwork();
     const router = new MessageRouter().route(Pings, new LocalNode("server").handler(probe.addr, { name: "probe" }));
-    await using _server = await RemoteServer.bind(at, router);
-    await using client = await RemoteClient.connect(at);
+    await using _server = await RemoteServer.bind("pings:7000", { transport }, router);
+    await using client = await RemoteClient.connect("pings:7000", { transport });
     const sends = [
       () => probe.addr[method](ping),
       () => client.remoteAddr("probe", Pings)[method](ping),

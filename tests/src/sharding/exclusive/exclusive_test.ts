@@ -1,13 +1,6 @@
 // A key's next actor is created only when the previous one has ended. In virtual time.
 
-import {
-  assertEquals,
-  assertGreater,
-  assertLess,
-  assertRejects,
-  assertStringIncludes,
-  assertThrows,
-} from "@std/assert";
+import { assertEquals, assertGreater, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { ActorSystem, ask, AskTimeoutError, SupervisorStrategy, tell } from "../../../../mod.ts";
 import { Entities, MemoryStore } from "../../../../src/durable/mod.ts";
@@ -263,12 +256,6 @@ testWithStore("a host that starts during the close of the last one overlaps with
   await fleet.stop(last);
   await fleet.sim.advance(5_000);
   assertOneOfEach(fleet);
-});
-
-testWithoutStore("hostInMemory() accepts exclusive: true, and refuses false", async (fleet) => {
-  const member = await fleet.start("a");
-  assertThrows(() => fleet.host(member, { exclusive: false as never }), TypeError, "remove the option exclusive");
-  fleet.host(member, { exclusive: true });
 });
 
 testWithStore("singletons do not overlap with a host that reaches only the store", async (fleet) => {

@@ -29,9 +29,8 @@ Deno.test({
     assertEquals(JSON.parse(JSON.stringify(value)), { kind: "started", addr: "/room" });
 
     const transport = new MemoryNetwork();
-    const at = { hostname: "rooms", port: 7000, transport };
-    await using _server = await RemoteServer.bind(at, new MessageRouter());
-    await using client = await RemoteClient.connect(at);
+    await using _server = await RemoteServer.bind("rooms:7000", { transport }, new MessageRouter());
+    await using client = await RemoteClient.connect("rooms:7000", { transport });
     const remote = client.remoteAddr("room", RoomProtocol);
     assertEquals([Deno.inspect(remote), JSON.stringify(remote)], [`RemoteAddr(${remote.id})`, `"${remote.id}"`]);
 
@@ -47,11 +46,15 @@ Deno.test({
   permissions: "none",
   async fn() {
     handled = 0;
-    const at = { hostname: "rooms", port: 7000, transport: new MemoryNetwork() };
+    const transport = new MemoryNetwork();
     await using system = new ActorSystem();
     const handler = new LocalNode("rooms").handler(system.spawn(() => new Room(), { name: "hall" }), { name: "room" });
-    await using _server = await RemoteServer.bind(at, new MessageRouter().route(RoomProtocol, handler));
-    await using client = await RemoteClient.connect(at);
+    await using _server = await RemoteServer.bind(
+      "rooms:7000",
+      { transport },
+      new MessageRouter().route(RoomProtocol, handler),
+    );
+    await using client = await RemoteClient.connect("rooms:7000", { transport });
     const room = client.remoteAddr("room", RoomProtocol);
     const follower = system.spawn(() => new Room(), { name: "ann" });
 
