@@ -14,8 +14,8 @@ import { tableOf } from "./table.ts";
 
 needs("net");
 
-/** The pipes of other runtimes, and of a Deno older than the table's, take other numbers of microtasks. */
-const isExact = (globalThis.Deno?.version.deno ?? "").localeCompare("2.9.6", "en", { numeric: true }) >= 0;
+/** The pipes of other runtimes take other numbers of microtasks. */
+const isExact = navigator.userAgent.startsWith("Deno/");
 
 /** Six transforms exceed the wait on Node.js and Bun, and a burst with `preventCancel` trips a bug of Node.js 26. */
 const NOT_PORTABLE = /^6 transforms|^preventCancel.*burst/;

@@ -5,7 +5,6 @@
  */
 
 import process from "node:process";
-import type { ConnectionOptions } from "node:tls";
 import postgres from "postgres";
 import type { ConnectToOptions } from "../opening/platform.ts";
 import { DEFAULT_SCHEMA } from "../../store/postgres/schema/schema_name.ts";
@@ -66,12 +65,6 @@ export async function connectTo(
     ...password !== undefined && { password: checkedPassword(password) },
   });
   parts.defer(() => sql.end({ timeout: 1 }));
-  const { ssl } = sql.options;
-  if ("Deno" in globalThis && typeof ssl === "object" && "ca" in ssl) {
-    const { withChainCheck } = await import("../../../remote/transport/tls_chain.ts");
-    // The object is changed in place, because the client has already made copies of its options.
-    Object.assign(ssl, withChainCheck(ssl as ConnectionOptions));
-  }
   return { sql, schema, awaitServer: () => awaitServer(sql) };
 }
 

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { checkCertificateSupport } from "../../base/platform/requirements.ts";
 import type { AnyPostgresClient, PgPool, PostgresJsClient } from "./client.ts";
 import type { StatementRunner } from "./statement_runner.ts";
 import { PgClient } from "./pg_client.ts";
@@ -18,7 +19,8 @@ const VERSION_3_ERROR_TEXT =
 /** Wraps the program's client. An error never shows the value, which may be a URL or options with a password. */
 export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient {
   const value: unknown = client;
-  const { unsafe, savepoint, query, totalCount } = (value ?? {}) as Record<string, unknown>;
+  const { unsafe, savepoint, query, totalCount, options } = (value ?? {}) as Record<string, unknown>;
+  if (verifiesServer(options ?? {})) checkCertificateSupport();
   if (typeof unsafe === "function") {
     if (typeof savepoint === "function") throw unsupportedClientError("a transaction");
     if (isBeforeVersion4(client as PostgresJsClient)) throw new TypeError(VERSION_3_ERROR_TEXT);
@@ -31,6 +33,19 @@ export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient
   if (typeof value === "string" || value instanceof URL) throw unsupportedClientError("a connection URL");
   if (value instanceof Promise) throw unsupportedClientError("a promise");
   throw unsupportedClientError(value === undefined || value === null ? `${value}` : `this ${typeof value}`);
+}
+
+/** The options in which both clients keep their TLS settings. Only `pg` has a `connectionString`. */
+interface TlsSettings {
+  readonly ssl?: boolean | string | { readonly rejectUnauthorized?: boolean } | null;
+  readonly connectionString?: string;
+}
+
+/** Whether a client may verify the certificate of its server. */
+function verifiesServer({ ssl, connectionString = "" }: TlsSettings): boolean {
+  if (/[?&]ssl(rootcert|mode)?=(?!disable|no-verify|false|0)/.test(connectionString)) return true;
+  if (typeof ssl === "object") return ssl !== null && ssl.rejectUnauthorized !== false;
+  return ssl === true || `${ssl}`.startsWith("verify");
 }
 
 /** Test values that a client's custom parsers and transforms are likely to alter. */

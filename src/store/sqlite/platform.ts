@@ -5,14 +5,6 @@
 
 // deno-lint-ignore-file no-process-global -- Bundlers would try to resolve an import of `node:process`.
 
-/** Whether the runtime is recent enough for the store. */
-export function isSupported(): boolean {
-  // On Deno 2.7 `Atomics.waitAsync` exists but does not wake the event loop, so commits would hang.
-  return typeof Deno !== "undefined"
-    ? !/^(1|2\.[0-7])\./.test(Deno.version.deno)
-    : "setReturnArrays" in (process.getBuiltinModule?.("node:sqlite")?.StatementSync.prototype ?? {});
-}
-
 /** Whether the runtime is Node.js itself. */
 export function isNode(): boolean {
   return typeof Deno === "undefined" && process.versions["bun"] === undefined;

@@ -4,10 +4,9 @@
  * @module
  */
 
-import { RUNTIMES } from "../../base/platform/requirements.ts";
 import { SharedMemoryChannel } from "./shared_memory_channel.ts";
 import { PROGRAM } from "./gen/program.ts";
-import { type Channel, isSupported, startThread } from "./platform.ts";
+import { type Channel, startThread } from "./platform.ts";
 import type { LockedFile, OpenRequest, Requests, ThreadFailure, ThreadReply } from "./requests.ts";
 
 /** An error from the thread: one of SQLite, with its extended result code, or another one, with its name. */
@@ -50,9 +49,6 @@ export class SqliteThread {
 
   /** Starts a thread. The runtime blocks the event loop for tens of ms to do so. */
   static start(): SqliteThread {
-    if (!isSupported()) {
-      throw new Error(`Cannot use SqliteStore: this runtime is too old; it needs ${RUNTIMES}, or later`);
-    }
     const failed = (why: string): void => thread.end(new Error(`The SQLite thread failed: ${why}`));
     const thread: SqliteThread = new SqliteThread((onMessage) => startThread(PROGRAM, onMessage, failed));
     return thread;

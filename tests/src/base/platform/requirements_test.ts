@@ -1,0 +1,52 @@
+import { assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { RemoteClient, tlsTransport } from "../../../../remote/mod.ts";
+import { checkRuntime } from "../../../../src/base/platform/requirements.ts";
+import { clientFrom } from "../../../../src/store/postgres/client_check.ts";
+import { Authority } from "../../../support/certificates.ts";
+import { test } from "../../../support/pure.ts";
+
+const REFUSAL = "Upgrade to Deno 2.9.10 or later";
+
+/** Replaces the user agent until it is disposed of. */
+function pretend(userAgent: string): Disposable {
+  Object.defineProperty(navigator, "userAgent", { value: userAgent, configurable: true });
+  return { [Symbol.dispose]: () => void Reflect.deleteProperty(navigator, "userAgent") };
+}
+
+test("checkRuntime() throws only on a server runtime that cannot run Cinema", () => {
+  for (const agent of ["Deno/1.46.3", "Deno/2.8.3", "Node.js/22", "Node.js/25", "Bun/1.4.9"]) {
+    using _ = pretend(agent);
+    assertThrows(checkRuntime, Error, "it needs Deno 2.9.10, Node.js 26 or Bun 1.5");
+  }
+  for (const agent of ["Deno/2.9.6", "Deno/2.10.0", "Node.js/26", "Bun/1.5.0", "Bun/1.10.0", "Cloudflare-Workers"]) {
+    using _ = pretend(agent);
+    checkRuntime();
+  }
+});
+
+test("TLS throws on Deno before 2.9.10 wherever it would verify a certificate", async () => {
+  const { cert: ca } = await Authority.create();
+  for (const agent of ["Deno/2.9.10", "Deno/2.10.1", "Node.js/26"]) {
+    using _ = pretend(agent);
+    tlsTransport({ ca });
+  }
+  using _ = pretend("Deno/2.9.9");
+  assertThrows(() => tlsTransport({ ca }), Error, REFUSAL);
+  await assertRejects(() => RemoteClient.connect("127.0.0.1:1", { tls: {} }), Error, REFUSAL);
+});
+
+test("a PostgreSQL client is refused on Deno before 2.9.10 only if it verifies its server", () => {
+  using _ = pretend("Deno/2.9.6");
+  const isRefused = (options: object) => {
+    try {
+      clientFrom({ options, query() {}, totalCount: 0, on() {}, off() {} } as never);
+      return false;
+    } catch (error) {
+      return `${error}`.includes(REFUSAL);
+    }
+  };
+  const url = (query: string) => ({ connectionString: `postgres://db/shop?${query}` });
+  const verifying = [{ ssl: { ca: "" } }, { ssl: true }, { ssl: "verify-full" }, url("sslrootcert=a"), url("ssl=true")];
+  const others = [{}, { ssl: null }, { ssl: "require" }, { ssl: { rejectUnauthorized: false } }, url("sslmode=disable")];
+  assertEquals([...verifying, ...others].filter(isRefused), verifying);
+});
