@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Random, toHex } from "../../src/actor/spi.ts";
+import type { Random } from "../../src/actor/spi.ts";
 
 /** The invisible character avoids clashes with users' names. */
 const PREFIX = "\u2063#";
@@ -13,7 +13,7 @@ const TOKENS = /\u2063#[0-9a-f]{32}/g;
 
 /** Creates a token of 128 random bits. */
 export function newToken(random: Random): string {
-  return PREFIX + toHex(random.bytes(16));
+  return PREFIX + random.bytes(16).toHex();
 }
 
 /** Whether a name has the form of a token. */

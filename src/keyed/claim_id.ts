@@ -3,7 +3,6 @@
  * @module
  */
 
-import { toHex } from "../base/data/hex.ts";
 import { systemRandom } from "../base/random.ts";
 
 /**
@@ -11,5 +10,5 @@ import { systemRandom } from "../base/random.ts";
  * program may have seeded.
  */
 export function newClaimId(): string {
-  return toHex(systemRandom.bytes(16));
+  return systemRandom.bytes(16).toHex();
 }

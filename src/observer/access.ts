@@ -3,7 +3,7 @@
  * @module
  */
 
-import { runtimeCrypto, toHex } from "../actor/spi.ts";
+import { runtimeCrypto } from "../actor/spi.ts";
 import { isLoopbackAddress, isLoopbackName } from "./loopback.ts";
 import { TOKEN_CHARS_MAX, TOKEN_CHARS_MIN } from "./limits.ts";
 import { json, redirect, text } from "./responses.ts";
@@ -157,8 +157,8 @@ function unauthorized(request: Request, { segment }: Route): Response | Promise<
 
 /** Derives a cookie that does not reveal the token. Cookies are shared across ports, so the name is per token too. */
 async function cookieOf(token: string): Promise<string> {
-  const name = toHex((await hash(`name of the cookie for ${token}`)).slice(0, 4));
-  return `cinema_observer_${name}=${toHex(await hash(`value of the cookie for ${token}`))}`;
+  const name = (await hash(`name of the cookie for ${token}`)).slice(0, 4).toHex();
+  return `cinema_observer_${name}=${(await hash(`value of the cookie for ${token}`)).toHex()}`;
 }
 
 /** Compares two strings without leaking through timing how much of them matches. */

@@ -62,5 +62,5 @@ async function page(
 /** How a content security policy allows exactly this text. */
 async function sourceOf(text: string): Promise<string> {
   const hash = new Uint8Array(await runtimeCrypto().subtle.digest("SHA-256", new TextEncoder().encode(text)));
-  return `'sha256-${btoa(String.fromCharCode(...hash))}'`;
+  return `'sha256-${hash.toBase64()}'`;
 }

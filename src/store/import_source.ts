@@ -79,7 +79,7 @@ async function* asUtf8(source: Chunks, mayBeGzip: boolean): Chunks {
     const { value, done } = await source.next();
     if (done) break;
     leadingChunks.push(value);
-    for (const byte of value.subarray(0, HEAD_BYTES)) head += byte.toString(16).padStart(2, "0");
+    head += value.subarray(0, HEAD_BYTES).toHex();
   }
   const unsupportedMagic = Object.keys(UNSUPPORTED_FORMATS).find((start) => head.startsWith(start));
   if (unsupportedMagic !== undefined) throw lineError(1, UNSUPPORTED_FORMATS[unsupportedMagic]!);

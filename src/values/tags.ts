@@ -58,6 +58,7 @@ export function builtIn(name: string, data: Any): unknown {
   }
 }
 
+/** The oldest supported browsers lack `Uint8Array.fromBase64`. */
 function bytesOf(base64: string): Uint8Array {
   if (globals.Uint8Array.fromBase64) return globals.Uint8Array.fromBase64(base64);
   const text = atob(base64);

@@ -7,7 +7,6 @@
  * @module
  */
 
-import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import type { PacketKey, PacketRow, PacketTable } from "../../../store/postgres/packet_table.ts";
 
@@ -66,7 +65,7 @@ export class Packets {
 
 function encode({ peer, connection, kind, sequence, read, bytes }: Packet, number: string): PacketRow {
   const row = { peer, number, connection: -connection };
-  const text = `${kind} ${sequence} ${read} ${Buffer.from(bytes).toString("base64")}`;
+  const text = `${kind} ${sequence} ${read} ${bytes.toBase64()}`;
   return { ...row, body: `${checksumOf(row, text)} ${text}` };
 }
 
@@ -74,8 +73,7 @@ function decode(row: PacketRow): Packet {
   const { peer, connection, body } = row;
   const [checksum = "", kind, sequence, read, base64 = ""] = body.split(" ");
   if (checksum !== checksumOf(row, body.slice(checksum.length + 1))) return emptyPacket("damaged", row);
-  // Readers expect `slice` to copy, which that of a `Buffer` does not.
-  const bytes = new Uint8Array(Buffer.from(base64, "base64"));
+  const bytes = Uint8Array.fromBase64(base64);
   return { peer, connection, kind: kind as Packet["kind"], sequence: Number(sequence), read: Number(read), bytes };
 }
 
