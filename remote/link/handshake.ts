@@ -48,8 +48,8 @@ export interface ServerPeer {
   readonly streamsMax?: number;
   /** Whether the peer takes raw payloads and typed arrays. */
   readonly takesRaw?: boolean;
-  /** Whether it takes batches of calls by key. */
-  readonly takesBatches?: boolean;
+  /** Whether it is a node of a cluster. */
+  readonly isNode?: boolean;
 }
 
 /** A client's identity and limits, from the handshake. */

@@ -119,16 +119,16 @@ export class Office implements AsyncDisposable {
   readonly gates: Gates = new Gates();
   readonly notes: number[] = [];
   readonly clients: RemoteClient[] = [];
-  readonly #options: Partial<ConnectOptions & BindOptions>;
+  readonly #options: Partial<ConnectOptions & BindOptions & Address>;
   readonly #servers: RemoteServer[] = [];
   #port = 0;
 
-  private constructor(options: Partial<ConnectOptions & BindOptions>) {
+  private constructor(options: Partial<ConnectOptions & BindOptions & Address>) {
     this.#options = options;
   }
 
   /** Starts a server with one actor, named "desk". The options apply to the server and its clients. */
-  static async open(options: Partial<ConnectOptions & BindOptions> = {}): Promise<Office> {
+  static async open(options: Partial<ConnectOptions & BindOptions & Address> = {}): Promise<Office> {
     const office = new Office(options);
     office.addDesk("desk");
     await office.bind();
@@ -153,8 +153,8 @@ export class Office implements AsyncDisposable {
   /** Starts listening. The first call picks a free port, and later calls reuse it. */
   async bind(options: BindOptions & Partial<Address> = {}): Promise<RemoteServer> {
     const { signal: _, ...both } = this.#options;
-    const { hostname = "127.0.0.1", port = this.#port, ...own } = options;
-    const server = await RemoteServer.bind({ hostname, port }, { ...both, ...own }, this.router);
+    const { hostname = "127.0.0.1", port = this.#port, ...all } = { ...both, ...options };
+    const server = await RemoteServer.bind({ hostname, port }, all, this.router);
     this.#servers.push(server);
     this.#port = server.address.port;
     return server;
@@ -162,9 +162,9 @@ export class Office implements AsyncDisposable {
 
   /** Connects a client, which is closed on disposal. */
   async connect(options: ConnectOptions & Partial<Address> = {}): Promise<RemoteClient> {
-    const { hostname = "127.0.0.1", port = this.#port, ...own } = options;
+    const { hostname = "127.0.0.1", port = this.#port, ...all } = { ...this.#options, ...options };
     // The timeout is long enough not to expire on a busy machine.
-    const client = await RemoteClient.connect({ hostname, port }, { askTimeout: 60_000, ...this.#options, ...own });
+    const client = await RemoteClient.connect({ hostname, port }, { askTimeout: 60_000, ...all });
     this.clients.push(client);
     return client;
   }

@@ -13,7 +13,7 @@ import { HEADER_BYTES } from "../../../remote/wire/frame.ts";
 import { FrameWriter } from "../../../remote/wire/frame_writer.ts";
 import { Agreement, type Effect } from "../../../remote/wire/handshake.ts";
 import { type Challenge, decodeHandshake, type Hello } from "../../../remote/wire/handshake_codec.ts";
-import { type Random, toHex } from "../../../src/actor/spi.ts";
+import type { Random } from "../../../src/actor/spi.ts";
 import { pipe } from "../../support/pipe.ts";
 import { test } from "../../support/pure.ts";
 import "../../support/dirty_buffers.ts";
@@ -41,7 +41,7 @@ function repeating(byte: number): Random {
 test("a connection with a key writes the bytes of the specification's test vector, also after a renewal", async () => {
   const written: string[] = [];
   const ends = pipe((bytes) => {
-    written.push(toHex(bytes));
+    written.push(bytes.toHex());
     return [bytes];
   });
   // By the page's formula, the first ask uses up the key exactly.
@@ -90,6 +90,6 @@ test("the keys of the specification's test vector encrypt its frames to its reco
   for (const { key, number, frame, record } of records) {
     const trafficKey = await TrafficKey.import(bytesOf(key));
     const sealed = await trafficKey.seal(recordNonce(number), bytesOf(record).slice(0, HEADER_BYTES), bytesOf(frame));
-    assertEquals(toHex(sealed), hexOf(record));
+    assertEquals(sealed.toHex(), hexOf(record));
   }
 });

@@ -1,5 +1,6 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { RemoteClient, tlsTransport } from "../../../../remote/mod.ts";
+import { RemoteClient } from "../../../../remote/mod.ts";
+import { tlsTransport } from "../../../../remote/transport/tls.ts";
 import { checkRuntime } from "../../../../src/base/platform/requirements.ts";
 import { clientFrom } from "../../../../src/store/postgres/client_check.ts";
 import { Authority } from "../../../support/certificates.ts";
@@ -25,7 +26,7 @@ test("checkRuntime() throws only on a server runtime that cannot run Cinema", ()
 });
 
 test("TLS throws on Deno before 2.9.10 wherever it would verify a certificate", async () => {
-  const { cert: ca } = await Authority.create();
+  const { cert: ca } = await Authority.create("root");
   for (const agent of ["Deno/2.9.10", "Deno/2.10.1", "Node.js/26"]) {
     using _ = pretend(agent);
     tlsTransport({ ca });
