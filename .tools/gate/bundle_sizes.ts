@@ -1,15 +1,26 @@
 /**
- * Checks that a program pays only for the layers that it uses. Each program in `bundled/` is bundled with code
- * splitting, and must then print 2. Its size is that of the files which it has loaded, minified and gzipped. It must
- * also run as one file, in which a bundler initializes the lazily loaded modules differently.
+ * Checks the budgets of all bundles, so that a program pays only for the layers that it uses. Sizes are minified and
+ * gzipped, in KB of 1,024 bytes. If a bundle outgrows its budget, make it smaller instead of raising the budget.
+ *
+ * The README's programs and the browser client are bundled as one file. Each program in `bundled/` is bundled with code
+ * splitting, and must then print 2. Its size is that of the files which it has loaded. It must also run as one file, in
+ * which a bundler initializes the lazily loaded modules differently.
  *
  * @module
  */
 
 import { fileURLToPath } from "node:url";
+import { readText } from "../lint/source_tree.ts";
+import { snippetsOf } from "./snippets.ts";
 
-/** The limit of each program, in KB of 1,024 bytes. */
-const KB_MAX: Readonly<Record<string, number>> = { keyed: 90, sharding: 250, sqlite: 235, workflow: 370 };
+/** The budgets of the README's programs. Each is the last block of code before the command that runs it. */
+const README_KB_MAX = { "hello.ts": 45, "nodes.ts": 210 };
+
+/** The budget of what a page downloads for `@cinema/cinema/client`. */
+const CLIENT_KB_MAX = 9;
+
+/** The budgets of the programs in `bundled/`. */
+const SPLIT_KB_MAX = { keyed: 90, sharding: 250, sqlite: 235, workflow: 370 };
 
 /** What each file of a bundle is made to print, before its size. */
 const MARK = "loaded bytes: ";
@@ -40,14 +51,32 @@ async function loadedBytes(program: string, folder: string, flags: string[]): Pr
   return lines.filter((line) => line.startsWith(MARK)).reduce((sum, line) => sum + Number(line.slice(MARK.length)), 0);
 }
 
-for (const [program, limit] of Object.entries(KB_MAX)) {
-  const folder = await Deno.makeTempDir();
-  try {
-    await loadedBytes(program, `${folder}/whole`, []);
-    const size = Math.ceil(await loadedBytes(program, `${folder}/split`, ["--code-splitting"]) / 1_024);
-    console.log(`${program}.ts loads ${size} KB; the limit is ${limit}`);
-    if (size > limit) Deno.exitCode = 1;
-  } finally {
-    await Deno.remove(folder, { recursive: true });
+async function wholeBytes(source: string, flags: string[] = []): Promise<number> {
+  return await gzippedSize(await deno(["bundle", "--quiet", "--config=deno.json", "--minify", ...flags, source]));
+}
+
+function checkBudget(name: string, bytes: number, kbMax: number): void {
+  console.log(`${name} has ${(bytes / 1_024).toFixed(1)} KB; the budget is ${kbMax}`);
+  if (bytes > kbMax * 1_024) Deno.exitCode = 1;
+}
+
+const readme = await readText("README.md");
+if (!readme.includes(`**${README_KB_MAX["hello.ts"]} KB** with actors`)) {
+  throw new Error("The README must state the budget of its quick start");
+}
+
+const folder = await Deno.makeTempDir();
+try {
+  for (const [name, kbMax] of Object.entries(README_KB_MAX)) {
+    const text = readme.slice(0, new RegExp(`deno run .*${name}`).exec(readme)!.index);
+    await Deno.writeTextFile(`${folder}/${name}`, snippetsOf({ path: "README.md", text }).at(-1)!.code);
+    checkBudget(name, await wholeBytes(`${folder}/${name}`), kbMax);
   }
+  checkBudget("The client", await wholeBytes(".tools/gate/basic_client.ts", ["--platform=browser"]), CLIENT_KB_MAX);
+  for (const [program, kbMax] of Object.entries(SPLIT_KB_MAX)) {
+    await loadedBytes(program, `${folder}/${program}_whole`, []);
+    checkBudget(`${program}.ts`, await loadedBytes(program, `${folder}/${program}`, ["--code-splitting"]), kbMax);
+  }
+} finally {
+  await Deno.remove(folder, { recursive: true });
 }
