@@ -8,7 +8,7 @@ import "../../support/dirty_buffers.ts";
 Deno.test("dial() outlasts connectTimeout over the steps of a handshake only with isTimeoutPerStep", async () => {
   const network = new MemoryNetwork();
   const server = { hostname: "a", port: 1, key: "a secret for this test, which is long enough" };
-  await using _ = await RemoteServer.bind(server, { transport: network, clock: new ManualClock() });
+  await using _ = await RemoteServer.bind("a:1", { key: server.key, transport: network, clock: new ManualClock() });
   const clock = new ManualClock();
   // Only a read moves the time, so the real duration of Web Crypto does not matter.
   const transport: Transport = inProcess({

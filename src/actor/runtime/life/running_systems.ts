@@ -18,8 +18,6 @@ let pruneAt = 16;
 
 /** Adds a system, and returns a function that removes it. */
 export function addRunningSystem(runtime: Runtime): () => void {
-  // Old versions of workerd lack `WeakRef`, and cannot run nodes or clients anyway.
-  if (typeof WeakRef === "undefined") return () => {};
   if (systems.size >= pruneAt) {
     for (const ref of systems) if (ref.deref() === undefined) systems.delete(ref);
     pruneAt = 2 * systems.size + 1;
