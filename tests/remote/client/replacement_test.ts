@@ -25,6 +25,9 @@ class Chat extends MethodActor {
 }
 const Chats = protocol(Chat, ["answer", "note", "job"]);
 
+/** Keeps the streams that a test does not read, because a client cancels one that is garbage collected. */
+const streams: ReadableStream[] = [];
+
 /** A client with an answer of 20 s from a server that `replace` shuts down. */
 async function answering() {
   const sim = new Simulation({ seed: 1 });
@@ -40,6 +43,7 @@ async function answering() {
   const client = await sim.start("client", (process) => RemoteClient.connect(there.addr, process));
   const chat = client.remoteAddr("chat", Chats);
   const stream = await sim.run(ask(chat).answer({ seconds: 20 }));
+  streams.push(stream);
   const shutDown = () => old.server.shutdown({ timeout: 60_000 });
   async function replace() {
     shutDown();
