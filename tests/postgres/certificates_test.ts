@@ -11,7 +11,7 @@ import { recordLog } from "../support/recorded_log.ts";
 async function accepts(url: string): Promise<boolean> {
   await using parts = new AsyncDisposableStack();
   try {
-    const { sql } = await connectTo(url, parts);
+    const { sql } = connectTo(url, parts);
     await sql`select 1`;
     return true;
   } catch (error) {

@@ -29,7 +29,7 @@ export async function openEmpty(where: NamedDatabase, context: CommandContext): 
     });
     if (existing) await refuseData(cleanUp.use(existing), "this database");
     const connectTo = await platform.loadPostgres();
-    const { sql, schema, awaitServer } = await connectTo(where.url, cleanUp);
+    const { sql, schema, awaitServer } = connectTo(where.url, cleanUp);
     await awaitServer();
     return cleanUp.use(await PostgresStore.open(sql, { schema }));
   }

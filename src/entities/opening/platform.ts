@@ -12,12 +12,12 @@ export type ConnectTo = (
   url: string,
   parts: AsyncDisposableStack,
   options?: ConnectToOptions,
-) => Promise<{
+) => {
   sql: PostgresJsClient;
   schema: string;
   /** Waits for the first connection if the URL's connect timeout is longer than the store's. Never rejects. */
   awaitServer(): Promise<void>;
-}>;
+};
 
 export interface ConnectToOptions extends Pick<OpenOptions, "password"> {
   /** Whether the process may exit while the client has only idle connections. */

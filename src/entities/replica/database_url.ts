@@ -50,11 +50,11 @@ const PARTS =
   /^(\w+:\/\/(?:[^/?]*@)?(?:(?:\[[^\]]*\]|[^:/?#@,[]*)(?::\d*)?(?:,|(?=[/?]|$)))+(?:\/[^?#@]*)?)(?:\?([^#]*))?$/;
 
 /** Makes a client, which is closed together with the other parts. It connects at its first query. */
-export async function connectTo(
+export function connectTo(
   given: string,
   parts: AsyncDisposableStack,
   { exitsWhenIdle = false, password }: ConnectToOptions = {},
-): Promise<Connected> {
+): Connected {
   const { url, schema } = translate(given, process.env);
   // A pooler may stall on statements that are sent without waiting for the previous answer.
   const sql = postgres(url, {

@@ -37,7 +37,7 @@ Deno.test("a replica, a Caller and a LISTEN connection keep working after a pass
   await using entities = await Entities.open(url, { password, listen: false });
   await using caller = await Caller.open(url, { password });
   await using parts = new AsyncDisposableStack();
-  const { sql: listener } = await connectTo(url, parts, { password });
+  const { sql: listener } = connectTo(url, parts, { password });
   await listener.listen("news", () => {}, () => listens++);
   entities.host(Echoes);
 

@@ -44,7 +44,7 @@ const Greetings = workflow("greeting", (text: string, { step }) => {
 });
 
 async function openTunnel(stack: AsyncDisposableStack): Promise<TransportUnderTest> {
-  const { sql } = await connectTo(serverUrl(), stack);
+  const { sql } = connectTo(serverUrl(), stack);
   const table = replicaTableOf(stack.use(await PostgresStore.open(sql, { schema: "tunnel" }))).packets;
   return twoReplicas(stack, (self) => ({ table, subscribe: (to) => subscribe(sql, self, to) }));
 }
@@ -115,7 +115,7 @@ Deno.test(
       for (const [url, expected] of [[pooled, 0], [database.url, 1]] as const) {
         await using stack = new AsyncDisposableStack();
         let calls = 0;
-        await subscribe((await connectTo(url, stack)).sql, "one", {
+        await subscribe(connectTo(url, stack).sql, "one", {
           notified: () => calls++,
           signal: new AbortController().signal,
         });
