@@ -62,7 +62,7 @@ try {
   const contenders: Contender[] = [];
   for (const system of systems) contenders.push(await contenderOf(system, postgres, relays));
 
-  await inTurns("set-up", contenders, setUp);
+  await inTurns("set-up", contenders.filter(({ system }) => system.only !== "backlog"), setUp);
   await inTurns("only round", contenders.filter(({ system }) => system.isSlow), measure);
   const others = contenders.filter(({ system }) => !system.isSlow);
   let done = 0;
@@ -149,7 +149,8 @@ function setUp(contender: Contender): Promise<void> {
 
 async function measure(contender: Contender): Promise<void> {
   const { system, fleet } = contender;
-  if (system.only === undefined || parts.includes(system.only)) await measureAlone(contender);
+  const { only } = system;
+  if (only === undefined || (only !== "backlog" && parts.includes(only))) await measureAlone(contender);
   if (system.backlog !== undefined && parts.includes("backlog")) await measureOnEmptyStore(system, system.backlog);
   if (fleet !== undefined) await measureFleet(system, fleet, ++contender.fleetRounds);
 }

@@ -18,8 +18,8 @@ export interface System {
   /** Its name on the command line. */
   readonly id: string;
   readonly title: string;
-  /** Set if it takes part only in the comparison of jobs, or in that with a distant database. */
-  readonly only?: "jobs" | "distance";
+  /** Set if it takes part only in the comparison of jobs, of backlogs, or with a distant database. */
+  readonly only?: "jobs" | "backlog" | "distance";
   /** Whether it keeps its data in PostgreSQL, rather than in a folder. */
   readonly isOnPostgres?: true;
   /** Whether it is somebody else's program, which is installed first and must not reach the network. */
@@ -154,6 +154,22 @@ export const SYSTEMS: readonly System[] = [
     hasTenants: true,
     commands: onDeno("cinema_jobs.ts", "--limit"),
     backlog: onDeno("cinema_backlog.ts", "--limit"),
+  },
+  {
+    id: "cinema-batches",
+    title: "Cinema in batches",
+    only: "backlog",
+    isOnPostgres: true,
+    commands: onDeno("cinema_batches.ts"),
+    backlog: onDeno("cinema_batches.ts"),
+  },
+  {
+    id: "cinema-single-items",
+    title: "the same, a call for each item",
+    only: "backlog",
+    isOnPostgres: true,
+    commands: onDeno("cinema_batches.ts", "--singly"),
+    backlog: onDeno("cinema_batches.ts", "--singly"),
   },
   {
     id: "dbos-queue",
