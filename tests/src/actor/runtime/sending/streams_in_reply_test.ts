@@ -161,3 +161,15 @@ test("asks with a signal do not search a large reply again and again", async () 
   await ask(echo).now({ reply }, { signal: stop.signal });
   assertEquals(looks, 8);
 });
+
+test("an ask with a signal looks into only a few values of a dictionary, but into all of a record", async () => {
+  const { echo, stop } = stage();
+  async function replacedAfter(length: number): Promise<object> {
+    const stream = new ReadableStream();
+    const reply = { ...Array.from({ length }, () => ({})), nested: { stream }, stream };
+    const got = await ask(echo).now({ reply }, { signal: stop.signal }) as typeof reply;
+    return { nested: got.nested.stream !== stream, direct: got.stream !== stream };
+  }
+  assertEquals(await replacedAfter(30), { nested: true, direct: true });
+  assertEquals(await replacedAfter(31), { nested: false, direct: true });
+});
