@@ -1,7 +1,7 @@
 // The package under the tools that people use on Node.js: loaders, test runners, bundlers, and flags that threads
 // inherit. Each runs the program in `tools/`.
 
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertNotMatch, assertRejects } from "@std/assert";
 import { edited } from "../examples/edited.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
@@ -88,6 +88,16 @@ const FILES = {
   "after.vitest.test.js": `${FAKES} import { test, vi } from "vitest"; ${fakeTimersTest("vi", false)}`,
   "spies.jest.test.js": `import { jest } from "@jest/globals"; ${spiesTest("jest", "{ limit: undefined }")}`,
   "spies.vitest.test.js": `import { expect, test, vi } from "vitest"; ${spiesTest("vi", "")}`,
+  "leaks.test.js": `import { test } from "vitest";
+    import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
+    class Echo extends MethodActor {
+      echo() {}
+    }
+    test("a shutdown leaves nothing pending", async () => {
+      const system = new ActorSystem();
+      await ask(system.spawn(() => new Echo(), { capacity: 2 })).echo();
+      await system.shutdown();
+    });`,
   "jsdom.jest.test.js": `/** @jest-environment jsdom */
     import { jest } from "@jest/globals";
     import { ActorSystem, ask, MethodActor } from "@cinema/cinema";
@@ -189,6 +199,9 @@ export async function testTools(t: Deno.TestContext, project: Project, database?
       async () => void await project.sh(`npx vitest run --pool=${pool} vitest.test.js`),
     );
   }
+  await t.step("the leak check of vitest finds no pending promise after a shutdown", async () => {
+    assertNotMatch(await project.sh("npx vitest run --detect-async-leaks leaks.test.js 2>&1"), /\d leaks?\b/);
+  });
   await t.step("the package works under --watch with a preload", async () => {
     await using running = await project.start("--watch --require ./preload.cjs main.js");
     assertEquals(running.line, RESULT);
