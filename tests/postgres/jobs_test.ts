@@ -12,6 +12,7 @@ import { assertPausedQueueContinues } from "../src/workflow/fixtures/paused_queu
 import { assertQueueOverridesContinue } from "../src/workflow/fixtures/queue_overrides.ts";
 import { assertStandstillContinues } from "../src/workflow/fixtures/standstill.ts";
 import { hang, Jobs } from "../src/workflow/jobs.ts";
+import { until } from "../support/patience.ts";
 import { resultOf, withBooks } from "./books.ts";
 import { inStore } from "./clients.ts";
 
@@ -79,4 +80,27 @@ Deno.test("A transaction has a result if and only if it has committed, whenever 
     );
     assertEquals(results, ["StepGivenUpError", "booked", "booked", "Rejection"]);
     assertEquals(await rows(), ["after", "fine"]);
+  }));
+
+Deno.test("A queue without limits runs 100 jobs, whose fan-outs share 100 further steps, and ends them all", () =>
+  inStore(async ({ store }) => {
+    await using system = new ActorSystem();
+    await using entities = await Entities.open(system, { store });
+    const gate = Promise.withResolvers<void>();
+    const steps = { open: 0, peak: 0 };
+    async function work(): Promise<void> {
+      steps.peak = Math.max(steps.peak, ++steps.open);
+      await gate.promise;
+      steps.open--;
+    }
+    entities.host(Jobs, (_, { step }) => Promise.all(["a", "b", "c"].map((name) => step(name, work))), {
+      queue: { priority: () => 0 },
+    });
+    const jobs = Array.from({ length: 120 }, (_, n) => entities.at(Jobs, `${n}`));
+    await Promise.all(jobs.map((job) => job.start(0)));
+    await until(() => steps.open >= 200);
+    const { running, waiting } = await entities.queue(Jobs);
+    gate.resolve();
+    await Promise.all(jobs.map((job) => job.result()));
+    assertEquals({ running, waiting, peak: steps.peak }, { running: 100, waiting: 20, peak: 200 });
   }));
