@@ -16,7 +16,7 @@ import { nameOf, type OpenTurn } from "../running/work.ts";
 import { Reach } from "./contacts.ts";
 import { enveloped, typeOf } from "./envelope.ts";
 import type { Waiter } from "./waiter.ts";
-import { awaitedBy } from "./waits.ts";
+import { awaitedBy, cycleOf } from "./waits.ts";
 
 /** Returns a test of whether the open turn of `cell` may await the sender of a tell. */
 export function suspicionOf(cell: Cell, turn: OpenTurn): (tell: Waiter) => boolean {
@@ -40,7 +40,8 @@ export function suspicionOf(cell: Cell, turn: OpenTurn): (tell: Waiter) => boole
 /** The text for the log, if the open turn of `cell` seems to hang with the sender of a tell that still waits. */
 export function describeHang(cell: Cell, tells: readonly Waiter[]): string | undefined {
   const busyMs = cell.busyMs!;
-  if (!HAS_CONTEXTS || busyMs < BLOCKED_AFTER_MS) return undefined;
+  // A cycle that the graph shows has a report of its own.
+  if (!HAS_CONTEXTS || busyMs < BLOCKED_AFTER_MS || cycleOf(cell) !== undefined) return undefined;
   const turn = cell.loop.openTurn!;
   const reach = new Reach(cell, turn.number);
   // A drain is logged earlier, before it gives up on its actors.
