@@ -116,6 +116,7 @@ export const HEAVY: readonly string[] = [
   "tests/sim/one_actor_per_key_",
   "tests/sim/process_faults_",
   "tests/sim/scenarios_",
+  "tests/sim/stops/",
   "tests/src/durable/actor/messages/late_tells_",
   "tests/src/durable/actor/upgrade/deployments_",
   "tests/src/durable/collection/model_",

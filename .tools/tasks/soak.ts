@@ -42,6 +42,11 @@ export const SOAKS: Choices = {
       "In-memory actors with exclusive and handover on a simulated cluster with faults; the arguments are the number of seeds and the first one",
     commands: ["run tests/soak/exclusive.ts"],
   },
+  "stops": {
+    description:
+      "Random programs with and without a graceful stop, in virtual time; the arguments are the number of seeds and the first one",
+    commands: ["run tests/soak/stops.ts"],
+  },
   "following": {
     description:
       "Readers of actors and workflows on a simulated cluster with faults; the arguments are the number of seeds and the first one",

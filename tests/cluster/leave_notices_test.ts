@@ -204,6 +204,20 @@ test("a watch of a group's member that begins during the leave of its node follo
   assertEquals(heard, ["done", "stopped"]);
 });
 
+test("the notice of a leave follows a failed ask if the leave's time is first over on the watcher's node", async () => {
+  using _log = recordLog();
+  const { sim, away, boss, heard, addresses: { name: worker } } = await stage();
+  await boss.watch({ worker });
+  await boss.assign({ worker, ms: 60_000 });
+  await sim.advance(100);
+  const left = away.node.leave({ timeout: 3_000 });
+  await sim.advance(1_000);
+  sim.setDelay([500, 500]);
+  await sim.run(left);
+  await sim.advance(2_000);
+  assertEquals(heard, ["failed", "node-down"]);
+});
+
 test("the notice of a leave still comes if the node dies before its last reply", async () => {
   using _log = recordLog();
   const { sim, away, boss, heard, addresses: { name: worker } } = await stage();

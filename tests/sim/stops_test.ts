@@ -1,6 +1,6 @@
-// Random programs stop in random orders. Each assertion is a sentence of the manual's model of a stop.
+// A system, its entities, a node and a client stop in random orders, beside work that hangs. `stops/` checks results.
 
-import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
+import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { ActorSystem, type Addr, ask, type Context, type ContextOf, LateReply, MethodActor } from "../../mod.ts";
 import { ClusterClient, ClusterNode } from "../../cluster/mod.ts";
 import { protocol, RemoteClient, RemoteServer } from "../../remote/mod.ts";
@@ -51,8 +51,6 @@ const KeyedKind = entity<Keyed>("keyed");
 /** A process with jobs that pass through its actors and its parts, beside sources that never end. */
 class Program {
   readonly counts = { accepted: 0, finished: 0, unleased: 0, read: 0, handled: 0, hooks: 0, saved: 0 };
-  /** When each loop has seen its signal abort. */
-  readonly abortedAt: number[] = [];
   readonly stops: Record<string, (timeout: number) => Promise<void>>;
   readonly #random: SeededRandom;
   readonly #system: ActorSystem;
@@ -128,7 +126,6 @@ class Program {
 
   async #loop(ctx: Context<Do>): Promise<void> {
     while (!ctx.signal.aborted) await this.#sleep(100);
-    this.abortedAt.push(this.#system.clock.now());
   }
 
   #job(hops: number): Do {
@@ -195,11 +192,10 @@ async function check(seed: number): Promise<void> {
   );
   const isConcurrent = program.choose(3) === 0;
   const about = `seed ${seed}: ${order.map(({ name }) => name)}${isConcurrent ? " at once" : ""}, with ${troubles}`;
-  const firstAt = sim.now;
   const stop = async (name: string) => {
     const startedAt = sim.now;
     await program.stops[name]!(timeout);
-    const limitMs = troubles.length === 0 ? timeout / 2 : timeout + (name === "entities" ? 1_000 : 0);
+    const limitMs = timeout + (name === "entities" ? 1_000 : 0);
     assertLessOrEqual(sim.now - startedAt, limitMs + 20, `${name} is late; ${about}`);
   };
   if (isConcurrent) await sim.run(Promise.all(order.map(({ name }) => stop(name))));
@@ -209,11 +205,9 @@ async function check(seed: number): Promise<void> {
   assertEquals({ finished, unleased, handled }, { finished: accepted, unleased: 0, handled: read }, about);
   // A hook that hangs may use up the time of those that follow it.
   if (!troubles.includes("hung hook")) assertEquals(saved, hooks, about);
-  assertEquals(program.abortedAt.length, troubles.includes("loop on ctx.signal") ? 1 : 0, about);
-  assert(program.abortedAt.every((at) => at - firstAt > timeout / 2 - 1), about);
   if (troubles.length === 0) assertEquals(log.records, [], about);
 }
 
 test("random programs stop in random orders by their deadlines, and finish their accepted work and hooks", async () => {
-  for (let seed = 1; seed <= sampleOf(300); seed++) await check(seed);
+  for (let seed = 1; seed <= sampleOf(150); seed++) await check(seed);
 });

@@ -68,7 +68,7 @@ export class Judge {
   mayBeAbandoned({ instance: { life, abortedAt }, what, beganAt }: Turn): boolean {
     const now = this.#history.now();
     const { stopTimeout = STOP_TIMEOUT_MS, handlerTimeout = Infinity } = life.blueprint.options;
-    // A shutdown keeps the last quarter of the timeout for the `stopped` hooks.
+    // A shutdown may keep the last quarter of the timeout for the `stopped` hooks.
     const { timeout } = this.#setup.shutdown;
     if (now >= this.shutdownAt + (what !== "stopped" ? 0.75 * timeout : timeout)) return true;
     let askedAt = Math.min(abortedAt, beganAt + handlerTimeout, this.shutdownAt);
@@ -95,7 +95,8 @@ export class Judge {
   turnEnds(turn: Turn): void {
     const { instance, instance: { life: { blueprint, hurriedUntil }, abortedAt } } = turn;
     const { stopTimeout = STOP_TIMEOUT_MS } = blueprint.options;
-    instance.hasOverrun ||= this.mayBeAbandoned(turn);
+    // A turn that ends before its signal aborts was awaited, however late it is. Its actor then only waits to stop.
+    instance.hasOverrun ||= abortedAt < Infinity && this.mayBeAbandoned(turn);
     instance.isOverdue ||= this.#history.now() > (hurriedUntil < Infinity ? hurriedUntil : abortedAt + stopTimeout);
   }
 

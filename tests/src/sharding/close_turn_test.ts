@@ -1,0 +1,88 @@
+// If all hosts of a kind close, one closes last. A node that closes alone loses no message, and hardly any time.
+
+import { assertEquals, assertLess } from "@std/assert";
+import { type AddrOf, ask, tell } from "../../../mod.ts";
+import { entity } from "../../../src/durable/mod.ts";
+import { test } from "../../support/pure.ts";
+import { type Host, Hosts, type Runner, Runners } from "../../support/stopping_hosts.ts";
+
+const NAMES = ["a", "b", "c"];
+
+/** Starts keys until one runs on a node, and returns it. */
+async function keyOn({ sim }: Hosts, { entities }: Host, node: string): Promise<string> {
+  for (let key = "k";; key += "k") {
+    await sim.run(ask(entities.at(Runners, key)).next());
+    if ((await sim.run(entities.locate(Runners, key)))?.node === node) return key;
+  }
+}
+
+for (const signalsAt of [[0, 0, 0], [0, 50, 99], [99, 50, 0], [150, 150, 0], [600, 300, 0]]) {
+  test(`accepted orders reach the stock if all nodes shut down, after ${signalsAt} ms`, async () => {
+    using hosts = new Hosts();
+    const nodes = await hosts.startNodes(NAMES, { hasStore: false });
+    let booked = 0;
+    const order = hosts.job(async (host) => {
+      await host.sleep(1_500);
+      await ask(host.entities.at(Runners, "stock")).next();
+      booked++;
+    });
+    for (let n = 0; n < 12; n++) tell(nodes[0]!.entities.at(Runners, `${n}`)).run(order);
+    await hosts.sim.advance(200);
+    const stops = nodes.map((host, index) => host.sleep(signalsAt[index]!).then(() => host.system.shutdown()));
+    await hosts.durationOf(Promise.all(stops));
+    assertEquals(booked, 12);
+  });
+}
+
+test("only a host that may be the last pauses its shutdown, for a tenth of a second", async () => {
+  using hosts = new Hosts();
+  const [a, , c] = await hosts.startNodes(NAMES, { hasStore: false });
+  const tenthsOf = async ({ system }: Host) => Math.floor(await hosts.durationOf(system.shutdown()) / 100);
+  const first = await tenthsOf(a!);
+  await hosts.sim.advance(2_000);
+  assertEquals({ first, greatest: await tenthsOf(c!) }, { first: 0, greatest: 1 });
+});
+
+test("the last hosts of two kinds do not wait for each other", async () => {
+  using hosts = new Hosts();
+  const nodes = await hosts.startNodes(NAMES, { hasStore: false });
+  for (const [index, host] of nodes.entries()) {
+    host.entities.hostInMemory(entity<Runner>(`only${index}`), () => host.make());
+  }
+  await hosts.sim.advance(2_000);
+  assertLess(await hosts.durationOf(Promise.all(nodes.map(({ system }) => system.shutdown()))), 1_000);
+});
+
+// With the longer traffic, the router is still busy when the close stops waiting for the ordinary actors.
+for (const { count, routeMs } of [{ count: 10, routeMs: 10 }, { count: 85, routeMs: 105 }]) {
+  test(`an ordinary actor that routes ${count} tells between keys loses none when its node closes`, async () => {
+    using hosts = new Hosts();
+    const nodes = await hosts.startNodes(["a", "b"], { hasStore: false });
+    const [a, b] = nodes as [Host, Host];
+    const routers = new Map<Host, AddrOf<Runner>>(nodes.map((host) => [host, host.spawn()]));
+    let arrived = 0;
+    const arrive = hosts.job(() => arrived++);
+    const route = hosts.job((host) =>
+      host.sleep(routeMs).then(() => tell(host.entities.at(Runners, "to")).run(arrive))
+    );
+    const send = hosts.job((host) => host.sleep(100).then(() => tell(routers.get(host)!).run(route)));
+    const key = await keyOn(hosts, b, "a");
+    for (let n = 0; n < count; n++) tell(b.entities.at(Runners, key)).run(send);
+    await hosts.sim.advance(250);
+    await hosts.durationOf(a.entities.close());
+    await hosts.sim.advance(10_000);
+    assertEquals(arrived, count);
+  });
+}
+
+test("a move logs the tells of a key's child that its actor no longer takes", async () => {
+  using hosts = new Hosts();
+  const [a, b] = await hosts.startNodes(["a", "b"], { hasStore: false }) as [Host, Host];
+  const spawnHelper = hosts.job((host, ctx) => {
+    ctx.spawnChild(() => host.make(() => tell(ctx.address).next()));
+  });
+  await hosts.sim.run(ask(b.entities.at(Runners, await keyOn(hosts, b, "a"))).run(spawnHelper));
+  await hosts.durationOf(a.entities.close());
+  await hosts.sim.advance(1_000);
+  assertEquals(hosts.log.map(({ code }) => code), ["tells-dropped"]);
+});
