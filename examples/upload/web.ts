@@ -50,6 +50,6 @@ const server = Deno.serve({
 
 await stopSignal;
 await closeServer(server, 60_000); // a large upload takes a while
-await node.leave();
 await system.shutdown();
+await node.leave();
 Deno.exit();
