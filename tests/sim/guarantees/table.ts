@@ -320,6 +320,8 @@ const WORKFLOWS: Row[] = [
     says: "Once an `irreversible` step has succeeded",
     laws: [
       "workflows: an irreversible step keeps the earlier ones",
+      "workflows: an unknown effect is held",
+      "workflows: only an undo needs a hold",
       "repairs: an irreversible payment keeps the earlier ones",
     ],
   },

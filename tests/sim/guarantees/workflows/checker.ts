@@ -4,9 +4,11 @@
  * @module
  */
 
-import { ask } from "@cinema/cinema";
+import { ask, Rejection } from "@cinema/cinema";
 import type { Entities, ListedWorkflow } from "@cinema/cinema/durable";
 import { ignore } from "../../../../src/base/waiting/ignore.ts";
+import { causesOf } from "../../../../src/durable/repair/causes.ts";
+import { holdCauseOf } from "../../../../src/workflow/steps/hold_causes.ts";
 import { parkAll } from "../../../support/parking.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import type { History } from "../runner/history.ts";
@@ -36,7 +38,10 @@ export const workflows: Checker<Setup, Step> = {
   seeds: {
     gate: [5001, 5008, 5021, 5028, 5030, 5032, 5036, 5045, 5062, 5094, 5098, 5106, 5107, 5156],
     faultless: [81, 82, 83, 99],
-    found: { 2087: "An unreceived message was reported as lost before a commit that then failed." },
+    found: {
+      2087: "An unreceived message was reported as lost before a commit that then failed.",
+      9036: "A process died while it committed the end of a workflow, and so never reported the unreceived messages.",
+    },
     slow: 200,
   },
   draw,
@@ -64,9 +69,10 @@ async function play(plan: Plan<Setup, Step>, history: History): Promise<void> {
       const rules = { cron: `*/${TICK_SECONDS} * * * * *`, missed: "all", busy: setup.busy } as const;
       entities.schedule(Ticks, "t").set(rules).catch(ignore("Each replica sets the schedule"));
     },
-    isPlanned: isHeldByBug,
+    isPlanned: (report) => isHeldByBug(report) || isInDoubt(report),
     reported(event) {
       if (event.kind === "held" && isHeldByBug(event)) record.dossiers.get(event.key)!.isBugFixed = true;
+      if (event.kind === "held" && isInDoubt(event)) record.dossiers.get(event.key)!.heldSteps.add(event.step!);
       if (event.kind !== "delivery-failed" || event.isRetried) return;
       record.dossiers.get(event.key)?.reported.add(event.messageType);
     },
@@ -83,6 +89,10 @@ function isHeldByBug({ error }: { readonly error: unknown }): boolean {
   return `${error}`.includes(BUG);
 }
 
+function isInDoubt({ error }: { readonly error: unknown }): boolean {
+  return causesOf(error).some((cause) => cause instanceof Error && holdCauseOf(cause.message) === "unknown-effect");
+}
+
 /** A list reads only the store, so it wakes no workflow that has been forgotten. */
 async function listAll(entities: Entities): Promise<ListedWorkflow[]> {
   const lists = [entities.list(KINDS.free), entities.list(KINDS.queued), entities.list(Reruns)];
@@ -90,12 +100,21 @@ async function listAll(entities: Entities): Promise<ListedWorkflow[]> {
 }
 
 /** Releases only what is listed as paused or held, so that it repairs nothing. Returns whether all work is done. */
-async function releaseBacklog(entities: Entities, { dossiers }: WorkflowRecord): Promise<boolean> {
+async function releaseBacklog(entities: Entities, record: WorkflowRecord): Promise<boolean> {
   const open = (await listAll(entities)).filter(({ status }) => !isEnd(status));
   const queue = await entities.queue(KINDS.queued, PATIENT);
   if (queue.isPaused && queue.pausedUntil === undefined) await entities.resumeQueue(KINDS.queued);
-  for (const { key, isPaused } of open.filter(({ isPaused, status }) => isPaused || status === "held")) {
-    await entities.at(KINDS[dossiers.get(key)!.job.kind], key)[isPaused ? "resume" : "retry"]();
+  for (const { key, isPaused, error } of open.filter(({ isPaused, status }) => isPaused || status === "held")) {
+    const { kind, actions } = record.dossiers.get(key)!.job;
+    const ref = entities.at(KINDS[kind], key);
+    // Half of the steps whose effect is unknown fail by a skip, and the others at one more attempt.
+    const isSkipped = holdCauseOf(error) === "unknown-effect" && actions.length % 2 === 0;
+    if (isPaused) await ref.resume();
+    else if (isSkipped) await ref.skip((await ref.status(PATIENT)).step!, new Rejection("It has had no effect"));
+    else {
+      record.noteRetry(key);
+      await ref.retry();
+    }
   }
   // After failed commits, the schedule's timer can wait a minute for its retry. A pause would drop the missed times.
   return open.length === 0 && isPastFaults(await ask(entities.at(Ledgers, TIMES)).ids({}, PATIENT));
@@ -124,6 +143,7 @@ async function read(entities: Entities, record: WorkflowRecord, setup: Setup): P
       steps.checkRestarts(dossier, setup);
       steps.checkStops(dossier, setup);
       steps.checkIrreversible(dossier);
+      steps.checkHolds(dossier);
       if (!isEnd(status)) continue;
       checkEnd(history, dossier, status, setup);
       checkMessages(history, record, dossier, status);

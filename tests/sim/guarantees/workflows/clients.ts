@@ -80,6 +80,7 @@ class Client {
   async #operate(operation: Operation, number: number): Promise<void> {
     const entities = this.#run.entities!;
     const until = STORE_EPOCH + this.#record.replicas.now + 8_000;
+    if (operation === "retry") this.#record.noteRetry(this.#dossier.key);
     if (operation === "restart") await this.#restart(number);
     else if (operation === "break") await entities.pauseQueue(KINDS.queued, { until });
     else if (operation === "pauseQueue" || operation === "resumeQueue") await entities[operation](KINDS.queued);

@@ -29,6 +29,9 @@ export const LAWS = {
     "Each step with an effect is undone if it has lost a race, or its workflow is undone and no irreversible step keeps it.",
   "an irreversible step keeps the earlier ones":
     "If an irreversible step has had its effect, no step or call before it is undone, and no cancel returns true.",
+  "an unknown effect is held":
+    "An irreversible step that has used up its tries undoes no earlier step, and begins no attempt, without an operator.",
+  "only an undo needs a hold": "Such a step is held only if its workflow has called a step with an undo, or a child.",
   "a done workflow undoes nothing": "No step of a done workflow is undone, unless it has lost a race.",
   "an undo gets the result": "An undo is given the stored result of its step.",
   "undos run in reverse order": "An undo starts only when those of all later steps have ended.",

@@ -131,12 +131,27 @@ export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } 
   const interrupted = faults.flatMap((fault, index) => drawInterrupted(dice, fault, `f${index}`));
   const backlog = drawBacklog(dice);
   const marked = orders.map((order) => dice.chance(0.4) ? { ...order, job: withIrreversible(dice, order.job) } : order);
-  return { setup, steps: [...faults, ...marked, ...interrupted, ...backlog].sort((a, b) => a.at - b.at) };
+  const doomed = seed % 4 === 1 ? drawDoomed(dice, faults) : [];
+  return { setup, steps: [...faults, ...marked, ...interrupted, ...backlog, ...doomed].sort((a, b) => a.at - b.at) };
+}
+
+/** Orders whose irreversible step uses up its tries, which is rare otherwise. Only the first has nothing to undo. */
+function drawDoomed(dice: Dice, faults: readonly Fault[]): Order[] {
+  const charge = { ...drawTask(dice, "pay", false), hasUndo: true };
+  const shipment = { ...irreversible(drawTask(dice, "send", false)), isRejected: true, failures: dice.pick([1, 2]) };
+  const together: Action = { is: dice.pick(["map", "race"]), name: "both", parts: [shipment, charge] };
+  return [[shipment], [charge, shipment], [together]].map((actions, index) => {
+    const stop: Call = { is: dice.pick(["cancel", "retry", "pause"]), afterMs: dice.pick([1_500, 6_000]), from: 0 };
+    return orderOf(`d${index}`, drawMoment(dice, faults).at, dice.pick(["free", "queued"]), actions, stop);
+  });
+}
+
+function irreversible(task: Task): Task {
+  return { ...task, isIrreversible: true, hasUndo: false, abortOnCancel: false };
 }
 
 /** Makes some steps of a program and of its children irreversible, or lets it begin with a charge and a shipment. */
 function withIrreversible(dice: Dice, job: Job): Job {
-  const irreversible = (task: Task): Task => ({ ...task, isIrreversible: true, hasUndo: false, abortOnCancel: false });
   if (dice.chance(0.4)) {
     const charge = { ...drawTask(dice, "pay", false), hasUndo: true };
     const shipment = irreversible(drawTask(dice, "send", true));
@@ -149,6 +164,11 @@ function withIrreversible(dice: Dice, job: Job): Job {
     return "parts" in action ? { ...action, parts: action.parts.map(maybe) } : action;
   });
   return { ...job, actions };
+}
+
+/** A step that is to fail for good uses up its tries if it has failures. A further attempt throws a `Rejection`. */
+export function triesOf({ isRejected, failures }: Task): number {
+  return isRejected && failures > 0 ? failures : Infinity;
 }
 
 export function isShielded({ actions }: Job, { name }: Task): boolean {

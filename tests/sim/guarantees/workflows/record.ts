@@ -71,6 +71,12 @@ export class Dossier {
   /** The tick at which that was first told. */
   cancelledSince: number = Number.POSITIVE_INFINITY;
   isBugFixed = false;
+  /** The names of the irreversible steps that were held because their effect is unknown. */
+  readonly heldSteps: Set<string> = new Set();
+  /** The ids of the irreversible steps that have thrown a `StepGivenUpError`. */
+  readonly givenUp: Set<string> = new Set();
+  /** The tick at which the first `retry()` was called. */
+  retriedSince: number = Number.POSITIVE_INFINITY;
   /** The accepted starts of its key in the kind with `rerun`, each with those that were accepted before it was sent. */
   readonly restarts: Map<string, readonly string[]> = new Map();
 
@@ -123,6 +129,12 @@ export class WorkflowRecord {
       const law = name.endsWith(" input") ? "one key starts one workflow" : "only one result is stored";
       this.history.violate(law, `${name} is ${known.value} and ${value}`, keyOf(name));
     }
+  }
+
+  /** Call it before `retry()`. */
+  noteRetry(key: string): void {
+    const dossier = this.dossiers.get(key)!;
+    dossier.retriedSince = Math.min(dossier.retriedSince, this.replicas.tick());
   }
 
   /** Records the reply to a step's message, which must be the same for each attempt. */

@@ -7,7 +7,7 @@ import type { History } from "../runner/history.ts";
 import { CLOCK_SPEEDS } from "../world/run.ts";
 import type { End } from "./call_laws.ts";
 import type { Law } from "./laws.ts";
-import { isShielded, type Setup, type Task, tasksOf } from "./plan.ts";
+import { isShielded, type Setup, type Task, tasksOf, triesOf } from "./plan.ts";
 import { type Attempt, type Dossier, keyOf, type WorkflowRecord } from "./record.ts";
 
 type Judged = History<Law>;
@@ -86,6 +86,36 @@ export class StepJudge {
       for (const { name } of kept) {
         this.#history.cover(law);
         if (this.#undosOf(`${key} r0 ${name}`).length > 0) this.#violate(law, `${key} r0 ${name}`, "is undone");
+      }
+    }
+  }
+
+  /** The laws about irreversible steps that have used up their tries. */
+  checkHolds({ key, job, heldSteps, givenUp, retriedSince }: Dossier): void {
+    const law = "an unknown effect is held";
+    const attempts = this.#record.attempts.filter((attempt) => attempt.key === key);
+    for (const [position, action] of job.actions.entries()) {
+      const earlier = job.actions.slice(0, position);
+      const earlierNames = earlier.flatMap((one) =>
+        one.is === "call" ? one.name : tasksOf(one).map(({ name }) => name)
+      );
+      const mayUndo = [...earlier, action].some((one) =>
+        one.is === "call" || tasksOf(one).some((task) => task.hasUndo)
+      );
+      for (const task of tasksOf(action).filter(({ isIrreversible }) => isIrreversible)) {
+        const own = attempts.filter(({ id }) => id.endsWith(` ${task.name}`));
+        if ([...heldSteps].some((step) => step.split("/").at(-1) === task.name)) {
+          this.#history.cover(law);
+          if (!mayUndo) this.#violate("only an undo needs a hold", own[0]!.id, "is held");
+        }
+        for (const { id, number, began } of own) {
+          if (number > triesOf(task) && began < retriedSince) this.#violate(law, id, `begins attempt ${number}`);
+          if (!givenUp.has(id)) continue;
+          this.#history.cover("only an undo needs a hold");
+          const round = id.slice(0, -task.name.length);
+          const undone = earlierNames.find((name) => (this.#undosOf(round + name)[0]?.began ?? 0) > began);
+          if (undone !== undefined) this.#violate(law, id, `is given up, and ${undone} is undone`);
+        }
       }
     }
   }
