@@ -5,7 +5,7 @@ import { Rejection } from "../../../../mod.ts";
 import { ManualClock } from "../../../../src/testing/spi.ts";
 import { test } from "../../../support/pure.ts";
 import { AuditedStore } from "../../../support/audited.ts";
-import { at, type Code, Jobs, live, newWorld } from "../jobs.ts";
+import { at, type Code, Jobs, live, newWorld, repairsOf } from "../jobs.ts";
 
 const undone: string[] = [];
 const codeOf = (name: string, result = name): Code => async (_, { step, receive }) => {
@@ -118,4 +118,15 @@ test("an undefined entry in `older` retires a version", async () => {
       "or call retry({ version }) or terminate()";
     assertEquals([...entities.held(Jobs)], [{ key: "a", error }]);
   }, { ...world, options: { version: "2", older: { 0: undefined, 1: second } } });
+});
+
+test("retry({ version }) reports no repair for a workflow that has ended", async () => {
+  await live(() => Promise.resolve(), async (job, clock, entities) => {
+    const repairs = repairsOf(entities);
+    await job.start(1);
+    await clock.settle();
+    const isRetried = await job.retry({ version: "0" });
+    await clock.settle();
+    assertEquals({ isRetried, repairs }, { isRetried: false, repairs: [] });
+  });
 });

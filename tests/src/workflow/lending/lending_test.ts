@@ -120,6 +120,14 @@ Deno.test("pause, retry, skip and terminate reach the run of a lent job", async 
   assertEquals(ends().slice(2), ["two aborted"]);
 });
 
+Deno.test("skip() with a Rejection reaches the run of a lent job", async () => {
+  using _ = recordLog();
+  const { sim, job, ends } = await withLentJob(twoSteps);
+  assertEquals(await sim.run(job.skip("one", new Rejection("No"))), true);
+  await sim.advance(1_000);
+  assertEquals({ ends: ends(), kind: (await sim.run(job.status())).kind }, { ends: ["one aborted"], kind: "undone" });
+});
+
 Deno.test("a lent job retries, saves its progress, writes output, begins again and fails", async () => {
   using _ = recordLog();
   const { sim, job } = await withLentJob(async ({ step, again }, { work }, { ms }) => {

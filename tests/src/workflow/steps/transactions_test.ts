@@ -155,6 +155,39 @@ Deno.test("skip() prevents an open transaction from committing, and returns fals
   }
 });
 
+Deno.test("skip() with a Rejection fails an open transaction, and returns false once it is committing", async () => {
+  for (const isInCommit of [true, false]) {
+    const [books, gate] = [ledger(), Promise.withResolvers<void>()];
+    if (isInCommit) books.beforeCommit = gate.promise;
+    const run = async (tx: string[]) => (isInCommit || await gate.promise, book("t")(tx));
+    await live((_, { transaction }) => transaction("t", books.db, run).catch(() => "failed"), async (job, clock) => {
+      await job.start(1);
+      await clock.settle();
+      const skipped = job.skip("t", new Rejection("No"));
+      await clock.advance(100);
+      gate.resolve();
+      await clock.runUntilIdle();
+      const expected = isInCommit ? [false, "t", ["t"]] : [true, "failed", []];
+      assertEquals([await skipped, await job.result(), books.rows], expected);
+    });
+  }
+});
+
+Deno.test("an irreversible transaction that uses up its tries is not held, because it has had no effect", async () => {
+  const books = ledger();
+  await live(async (_, { transaction }) => {
+    await transaction("charge", books.db, book("charge"), { undo });
+    await transaction("ship", books.db, () => Promise.reject(new Error("503")), { irreversible: true, tries: 1 });
+  }, async (job, clock) => {
+    await job.start(1);
+    await clock.runUntilIdle();
+    assertEquals({ kind: (await job.status()).kind, rows: books.rows }, {
+      kind: "undone",
+      rows: ["charge", "undo charge"],
+    });
+  });
+});
+
 Deno.test("retry does not repeat a transaction whose commit is under way", async () => {
   const [books, gate] = [ledger(), Promise.withResolvers<void>()];
   books.afterCommit = gate.promise;
