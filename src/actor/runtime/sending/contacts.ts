@@ -102,16 +102,18 @@ export function noteContact(sender: Cell, receiver: Cell): void {
 /** The actors that an actor has reached since a turn. The results are cached, so they may soon be out of date. */
 export class Reach {
   readonly #since: number;
-  readonly #known: Map<Contacts | undefined, boolean> = new Map();
+  readonly #known: Map<Contacts, boolean> = new Map();
 
-  constructor(start: Cell, since: number) {
+  constructor({ contacts }: Cell, since: number) {
     this.#since = since;
-    this.#known.set(start.contacts, true).set(undefined, false);
+    // A handler that has sent nothing, as in most outages, needs no search.
+    if ((contacts?.lastSent?.sentIn ?? -1) >= since) this.#known.set(contacts!, true);
   }
 
   /** Whether contacts lead from the start to `cell` that were all used since the turn. */
   includes({ contacts }: Cell): boolean {
-    return this.#known.get(contacts) ?? this.#search(contacts!);
+    if (contacts === undefined || this.#known.size === 0) return false;
+    return this.#known.get(contacts) ?? this.#search(contacts);
   }
 
   /** Searches backwards, from receivers to their senders. */
