@@ -8,13 +8,17 @@ needs("run");
 const HEAP = new URL("../../../../src/base/platform/heap.ts", import.meta.url);
 
 /** The old space in MB, if the runtime reports a limit of 1,000 MB, of which 100 are used and 800 are available. */
-async function oldSpaceOn(runtime: "Deno" | "Node.js" | "Bun", ...execArgv: string[]): Promise<number> {
+async function oldSpaceOn(
+  runtime: "Deno" | "Node.js" | "Node.js thread" | "Bun",
+  ...execArgv: string[]
+): Promise<number> {
   const code = `
     import { heapLimits } from "${HEAP}";
     const [MB, { Deno }] = [2 ** 20, globalThis];
     const statistics = { heap_size_limit: 1000 * MB, used_heap_size: 100 * MB, total_available_size: 800 * MB };
     const modules = {
       getHeapStatistics: () => statistics,
+      resourceLimits: ${runtime === "Node.js thread"} ? { maxYoungGenerationSizeMb: 16 } : {},
       totalmem: () => 1024 * MB,
     };
     const process = ${JSON.stringify({ isBun: runtime === "Bun", execArgv, env: {} })};
@@ -35,4 +39,8 @@ Deno.test("heapLimits() follows --max-old-space-size on Node.js, unless a percen
   const size = "--max-old-space-size=990";
   assertEquals(await oldSpaceOn("Node.js", size), 990);
   assertEquals(await oldSpaceOn("Node.js", size, "--max-old-space-size-percentage=90"), 1_000 - 48);
+});
+
+Deno.test("heapLimits() subtracts the young generation that a thread of Node.js reports", async () => {
+  assertEquals(await oldSpaceOn("Node.js thread"), 1_000 - 16);
 });
