@@ -19,12 +19,13 @@
  * - **The `outcome`** of a change is `exists`, or the command's past participle, such as `started`, `sent`, `rerun` or
  *   `woken`. With PostgreSQL it is `queued` or `exists`: the change is stored even if no node runs, and a node that
  *   hosts the kind applies it exactly once. If that node refuses the change, it emits `"delivery-failed"`. For a queue,
- *   it is `paused`, `resumed`, `limited` or `unchanged`. A repair after which code can run adds the new `status`.
- *   If the workflow is then held, `held` has the `error` and a `remedy`. The change was stored, but the exit code is 1.
+ *   it is `paused`, `resumed`, `limited` or `unchanged`, and a backfill without a new time is `unchanged` too. Through
+ *   a service, a message to a workflow and a repair after which code can run add the new `status`. If the workflow is
+ *   then held, `held` has the `error` and a `remedy`. The change was stored, but the exit code is 1.
  * - **A repair with a filter** reports `total`, `changed`, `unchanged`, `failed` and `held`, with the first `errors`
- *   and `holds`, and the new `statuses`. It exits with 1 if a workflow has failed or is held afterwards, if you
- *   decline, or if more workflows match than it has counted. Without a terminal and without `--yes`, it exits with 2.
- *   An interruption stops the repair, and its changes so far stay.
+ *   and `holds`, and the new `statuses`. `exempt` has the matches to which it cannot apply; they are not in `total`.
+ *   It exits with 1 if a workflow has failed or is held afterwards, or if you decline. Without a terminal and without
+ *   `--yes`, it exits with 2. An interruption stops the repair, and its changes so far stay.
  * - **`--wait`** polls up to once a second, and keeps trying for a minute while the service is unreachable. It keeps
  *   waiting for a workflow that is held or paused, and says so.
  * - **Actors with `--db`.** `show` lacks the actor's code, so it prints the state as it was stored, before any

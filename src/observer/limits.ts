@@ -183,6 +183,9 @@ export const STEPS_OF_CAUSE_MAX = 3;
 /** The newest workflows whose steps and errors a preview counts, so that it stays well within the time for a read. */
 export const DETAILS_READ_MAX = 10_000;
 
+/** Characters of the keys that a preview returns: 10,000 UUIDs. Even at three bytes each, they fit into a repair. */
+export const PREVIEW_KEYS_LENGTH_MAX = 500_000;
+
 /** The steps that the preview of a repair lists. */
 export const STEPS_LISTED_MAX = 10;
 

@@ -6,7 +6,7 @@
 import { unixMs } from "../../../src/base/clock.ts";
 import { STATUSES } from "../../store/runs.ts";
 import type { Arguments } from "../arguments.ts";
-import type { Option } from "../command.ts";
+import type { CommandContext, Option } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import type { Filter } from "../targets/target.ts";
 
@@ -24,6 +24,15 @@ export const FILTER_OPTIONS: Readonly<Record<string, Option>> = {
 
 /** The names of those options. */
 export const FILTERS: readonly string[] = Object.keys(FILTER_OPTIONS);
+
+/** Says what a filter by step misses, which its result does not show. */
+export function noteStepFilter({ step }: Filter, { terminal }: CommandContext): void {
+  if (step === undefined) return;
+  terminal.note(
+    "--step finds only workflows that are failing or held at that step, or were undone by it. It misses those that " +
+      "run or hang there without an error.",
+  );
+}
 
 /** Reads and checks the filter. `names` are its options, because a command may use one of them for itself. */
 export function filterOf(args: Arguments, names: readonly string[] = FILTERS): Filter {

@@ -11,7 +11,7 @@ import { PAGE_ROWS, ROWS_DEFAULT } from "../limits.ts";
 import { type Column, Table } from "../output/table.ts";
 import { durationText, label, tagsText, timeText } from "../output/text.ts";
 import type { Filter, ListPage, StoreReader } from "../targets/target.ts";
-import { FILTER_OPTIONS, filterOf, FILTERS } from "./filter.ts";
+import { FILTER_OPTIONS, filterOf, FILTERS, noteStepFilter } from "./filter.ts";
 import { typeOfKind } from "./lookup.ts";
 
 const PAGING = ["limit", "all", "after"];
@@ -54,6 +54,7 @@ export const LIST: Command = {
     const listing = { kind, limit, args, context };
     if (typeOfKind(kinds, kind) === "actor") return await listActors(reader, listing);
     args.refuse(["prefix"], "for workflows, which are listed by time: filter them by --tag");
+    noteStepFilter(filter, context);
     await (args.has("count") ? countWorkflows : listWorkflows)(reader, filter, listing);
   },
 };
@@ -70,11 +71,13 @@ export function statusText({ status, isFailing, isPaused }: Omit<WorkflowRow, "s
   return [status, isFailing && "failing", isPaused && "paused"].filter(Boolean).join(",");
 }
 
-function detailsText({ error, steps, status, tags, waits, until, isIrreversible }: WorkflowRow): string {
+function detailsText(row: WorkflowRow): string {
+  const { error, steps, status, tags, waits, until } = row;
+  const marks = [row.isIrreversible && "(irreversible)", row.isCancelPending && "(cancellation pending)"];
   const wait = waits === "delay" ? `(delayed until ${timeText(until)})` : waits === "queue" && "(waits for its queue)";
   // The error of an undone workflow names its step itself.
   const at = status !== "undone" && steps && `${steps.map(label).join(", ")}:`;
-  return [isIrreversible && "(irreversible)", at, error ?? tagsText(tags), wait].filter(Boolean).join(" ");
+  return [...marks, at, error ?? tagsText(tags), wait].filter(Boolean).join(" ");
 }
 
 async function listKinds(args: Arguments, { connect, terminal }: CommandContext): Promise<void> {
@@ -135,10 +138,13 @@ async function listActors(reader: StoreReader, listing: ListColumns): Promise<vo
   args.refuse([...FILTERS, "count"], `for ${JSON.stringify(kind)}, which is a kind of actor`);
   // The last column of a table is cut, and keys must not be.
   const columns: Column<{ key: string }>[] = [{ title: "KEY", cell: ({ key }) => label(key) }];
+  let isEmpty = true;
   await printPages(listing, [...columns, { title: "", cell: () => "" }], async (page) => {
     const { keys, next } = await reader.keys(kind, args.text("prefix") ?? "", page);
+    isEmpty &&= keys.length === 0;
     return { rows: keys.map((key) => ({ key })), next };
   });
+  if (isEmpty && args.has("prefix")) listing.context.terminal.note("--prefix is case-sensitive.");
 }
 
 /** Prints each page before it reads the next, so that a long list needs little memory. */

@@ -3528,7 +3528,7 @@ function localDate(at) {
 /**
  * The same for several times, in a time zone such as "Europe/Berlin".
  * @param {readonly number[]} times
- * @param {string} timeZone
+ * @param {string | undefined} timeZone
  */
 function datesIn(times, timeZone) {
   const format = new Intl.DateTimeFormat("en-GB", { ...WITH_ZONE, timeZone });
@@ -6495,6 +6495,7 @@ const LOOKS = {
   "waiting for the queue": ["calm", "idle"],
   "delayed": ["calm", "idle"],
   "irreversible": ["calm", "chevron"],
+  "cancellation pending": ["warn", "undo"],
   "done": ["good", "up"],
   "active": ["good", "up"],
   "cancelled": ["calm", "close"],
@@ -6902,16 +6903,16 @@ function drawValue(value) {
 
 /**
  * If the errors are too many to list, those that occur once are only examples, of which one is enough.
- * @param {Partial<DistinctErrors>} group
+ * @param {Partial<DistinctErrors> & { cause?: string | undefined }} group
  * @param {(one: ErrorCount) => Part} choose Draws the control that selects the workflows with one error.
  */
-function drawErrorCounts({ errors = [], distinctErrors = 0 }, choose) {
+function drawErrorCounts({ errors = [], distinctErrors = 0, cause }, choose) {
   const shown = errors.filter((one, at) => at === 0 || one.count > 1 || distinctErrors === errors.length);
   const rows = shown.map((one) =>
     box("div", "error-count", box("strong", "", \`\${count(one.count)} ×\`), errorLines(one.error), choose(one))
   );
   const rest = distinctErrors - shown.length;
-  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", \`and \${plural(rest, "other error")}\`));
+  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", \`and \${plural(rest, cause === undefined ? "other error" : "similar error")}\`));
 }
 
 /**
@@ -6961,6 +6962,7 @@ function drawStepCounts({ steps = [], distinctSteps = 0, healthy = 0 }, choose) 
  * @typedef {object} Preview
  * @property {Part[]} parts
  * @property {string} confirm What the button then says.
+ * @property {boolean} isEmpty Whether there is nothing to do.
  * @property {Record<string, unknown>} body The fields of the request that do exactly what is shown.
  */
 
@@ -6996,6 +6998,10 @@ class RepairDialog {
   #filter;
   /** What the operator confirms. @type {CountDocument | undefined} */
   #counted;
+  /** The latest read of that. @type {Promise<CountDocument> | undefined} */
+  #counting;
+  /** Whether a version was typed at the time of that read. */
+  #hasVersion = false;
   /** What is shown for the present inputs. @type {Preview | undefined} */
   #preview;
 
@@ -7019,7 +7025,12 @@ class RepairDialog {
       if (preview === undefined || this.#preview !== undefined) this.#run();
       else this.#showPreview(preview);
     });
-    this.#form.addEventListener("input", () => this.#preview && this.#setPreview(undefined));
+    this.#form.addEventListener("input", () => {
+      if (this.#preview !== undefined) this.#setPreview(undefined);
+      // With a version, a retry also reaches the workflows that are healthy.
+      const hasChanged = this.#hasVersion !== Boolean(this.#typedVersion());
+      if (this.#filter !== undefined && hasChanged) this.#countMatches(this.#filter);
+    });
     addEventListener("hashchange", () => this.#isRunning || this.#dialog.close(), { signal: this.#stop.signal });
     // Escape stops a running repair, and leaves the dialog open to say how far the repair has got.
     this.#dialog.addEventListener("cancel", (event) => {
@@ -7038,6 +7049,10 @@ class RepairDialog {
     else this.#countMatches(narrowed);
   }
 
+  #typedVersion() {
+    return new FormData(this.#form).get("version")?.toString() || undefined;
+  }
+
   #offerAlternative() {
     this.#alternative.replaceChildren(...present(this.#repair.alternative?.(this.#filter) ?? []));
   }
@@ -7051,27 +7066,30 @@ class RepairDialog {
     this.#offerAlternative();
     this.#confirm.disabled = true;
     this.#status.replaceChildren("Counting…");
+    const { action, kind } = this.#repair.body;
+    const version = this.#typedVersion();
+    this.#hasVersion = version !== undefined;
+    /** @type {Promise<CountDocument>} */
+    const counting = readRoute("count", queryOf({ action: \`\${action}\`, version }, filter));
+    this.#counting = counting;
     try {
-      /** @type {CountDocument} */
-      const counted = await readRoute("count", queryOf({ details: "true" }, filter));
+      const counted = await counting;
+      if (this.#counting !== counting) return;
       this.#counted = counted;
-      const { count: matches, untagged = 0, distinctSteps = 0, distinctErrors = 0 } = counted;
-      const { irreversible = 0, healthy = 0, sampled } = counted;
-      const uncancellable = this.#repair.body["action"] === "cancel" ? irreversible : 0;
-      const isExact = healthy === 0 && sampled === undefined;
-      const exempt = isExact ? uncancellable : 0;
-      const share = \`\${isExact ? "" : "At least "}\${count(uncancellable)} of them\`;
+      const { count: matches, untagged = 0, distinctSteps = 0, distinctErrors = 0, exempt = [], sampled } = counted;
+      const reached = exempt.reduce((rest, { count }) => rest - count, matches);
       this.#status.replaceChildren(
         ...problems,
         html("strong", {}, \`\${plural(matches, "workflow matches", "workflows match")}.\`),
         untagged === 0 ? "" : \` Not included: \${plural(untagged, "workflow")} with no tags yet, such as queued ones.\`,
-        uncancellable === 0 ? "" : box("p", "", \`\${share} cannot be cancelled: an irreversible step has begun.\`),
         sampled === undefined ? "" : box("p", "", \`Among the newest \${count(sampled)}:\`),
+        ...exempt.map((one) => drawSpared(\`\${kind}\`, one, "left out")),
         drawStepCounts(counted, (step) => this.#narrowButton(filter, "step", step, distinctSteps)),
         drawErrorCounts(counted, ({ errorId }) => this.#narrowButton(filter, "errorId", errorId, distinctErrors)),
       );
-      setText(this.#confirm, \`\${this.#repair.verb} \${plural(matches - exempt, "workflow")}\`);
-      this.#confirm.disabled = matches === exempt;
+      const bound = sampled === undefined ? "" : "up to ";
+      setText(this.#confirm, \`\${this.#repair.verb} \${bound}\${plural(reached, "workflow")}\`);
+      this.#confirm.disabled = reached === 0;
     } catch (error) {
       this.#status.replaceChildren(errorBlock({ error: problemOf(error) }));
     }
@@ -7101,13 +7119,15 @@ class RepairDialog {
     } catch (error) {
       this.#status.replaceChildren(errorBlock({ error: problemOf(error, this.#form) }));
     }
-    this.#confirm.disabled = this.#fields.disabled = false;
+    this.#fields.disabled = false;
+    this.#confirm.disabled = this.#preview?.isEmpty ?? false;
     this.#back.focus();
   }
 
   /** @param {Preview | undefined} preview */
   #setPreview(preview) {
     this.#preview = preview;
+    this.#confirm.disabled = false;
     this.#status.replaceChildren(...present(preview?.parts ?? []));
     setText(this.#confirm, preview?.confirm ?? this.#repair.confirm ?? this.#repair.verb);
   }
@@ -7123,7 +7143,8 @@ class RepairDialog {
     ) => [name, name === "result" ? parseJson(\`\${value}\`, "The result") : value]);
     const names = [...filter?.keys() ?? []].filter((name) => name !== "kind");
     const given = Object.fromEntries(names.map((name) => [name, filter?.getAll(name)]));
-    const many = filter && { filter: given, count: this.#counted?.count, seenAt: this.#counted?.seenAt };
+    const { count, seenAt, keys } = this.#counted ?? {};
+    const many = filter && { filter: given, count, seenAt, keys };
     const isVoid = new FormData(this.#form).get("result") === "" || undefined;
     return { ...body, ...Object.fromEntries(fields), isVoid, ...many };
   }
@@ -7163,7 +7184,7 @@ class RepairDialog {
   /** How many of several workflows were handled. @param {RepairProgress | undefined} progress */
   #shareOf(progress) {
     if (this.#counted === undefined) return "";
-    const { changed = 0, unchanged = 0, failed = 0, total = this.#counted.count } = progress ?? {};
+    const { changed = 0, unchanged = 0, failed = 0, total = this.#counted.keys?.length ?? this.#counted.count } = progress ?? {};
     return \`, \${count(changed + unchanged + failed)} of \${count(total)}\`;
   }
 
@@ -7196,7 +7217,7 @@ class RepairDialog {
       html("p", {}, \`\${isOver ? "Finished" : \`\${count(handled)} of \${count(total)}\`}: \${present(counts).join(", ")}.\`),
       now.length === 0 || held === changed ? "" : html("p", {}, \`Status now: \${now.join(", ")}.\`),
       paused === 0 ? "" : html("p", {}, \`\${plural(paused, "workflow is", "workflows are")} paused. \${UNTIL_RESUMED}\`),
-      ...spared.map((one) => drawSpared(\`\${this.#repair.body["kind"]}\`, one)),
+      ...spared.map((one) => drawSpared(\`\${this.#repair.body["kind"]}\`, one, "left alone")),
       hint === undefined ? "" : html("p", {}, hint),
       ...remedies,
       ...errors.map(({ key, error }) => errorBlock({ error: \`\${key}: \${error}\` })),
@@ -7224,10 +7245,11 @@ class RepairDialog {
 /**
  * @param {string} kind
  * @param {SparedWorkflows} spared
+ * @param {string} how
  */
-function drawSpared(kind, { reason, count: total, keys }) {
+function drawSpared(kind, { reason, count: total, keys }, how) {
   const links = keys.flatMap((key, at) => [at === 0 ? ": " : ", ", linkTo("workflow", { kind, key }, key)]);
-  return box("p", "", \`\${count(total)} left alone (\${reason})\`, ...links, keys.length > 0 && total > keys.length && ", …");
+  return box("p", "", \`\${count(total)} \${how} (\${reason})\`, ...links, keys.length > 0 && total > keys.length && ", …");
 }
 
 /** How a repair has ended, for the title of its dialog. @param {RepairProgress | undefined} progress */
@@ -8062,9 +8084,15 @@ function drawSlowQueue({ kind, waiting, oldestMs, isPaused }) {
   return keyed(\`queue \${kind}\`, row);
 }
 
-/** @param {TroubleGroup} group */
-function irreversibleText({ count: total, irreversible = 0 }) {
-  return \`\${irreversible < total ? \`\${count(irreversible)} of them \` : ""}cannot be cancelled: an irreversible step has begun\`;
+/** What sets some or all of a group's workflows apart. @param {TroubleGroup} group */
+function drawCaveats({ source, count: total, irreversible, cancelPending }) {
+  /** @type {(some: number | undefined, text: string) => HTMLElement | false} */
+  const caveat = (some, text) =>
+    some !== undefined && box("p", "some soft", \`\${some < total ? \`\${count(some)} of them \` : ""}\${text}\`);
+  const limit = source === "failed"
+    ? "cannot be rerun: an irreversible step has succeeded"
+    : "cannot be cancelled: an irreversible step has begun";
+  return [caveat(irreversible, limit), caveat(cancelPending, "will be undone after the hold: a cancellation is pending")];
 }
 
 /** These cannot be opened or repaired. @param {TroubleGroup} group */
@@ -8139,7 +8167,7 @@ function drawGroup(group, known, undone) {
         " ",
         box("span", "soft", cause === undefined ? "with other errors, for example" : what),
       ),
-      group.irreversible !== undefined && box("p", "some soft", irreversibleText(group)),
+      ...drawCaveats(group),
       others,
       origin,
     ),
@@ -8148,7 +8176,7 @@ function drawGroup(group, known, undone) {
       "div",
       "actions",
       ...control ? buttons : [],
-      admin && source === "failed" && cause !== undefined &&
+      admin && source === "failed" && cause !== undefined && (isMany || !group.irreversible) &&
         rerunButton(target, known, { note: isMany && undone && earlierNote(undone, known) }),
       opensAll
         ? html("a", { href, class: "open" }, \`Open all \${source}\`)
@@ -8246,7 +8274,8 @@ function backfillButton(kind, schedule, { from = -Infinity, until = Infinity, ti
         }),
       ],
       preview: async ({ from, to }) => previewOf(await readRoute("backfill", queryOf({ kind, schedule, from, to }))),
-      news: (_, { keys = [] }) => \`Backfilling \${schedule}: the range has \${plural(keys.length, "scheduled time")}\`,
+      news: (_, { newKeys: { length } = [] }) =>
+        length === 0 ? \`Nothing to backfill for \${schedule}\` : \`Backfilling \${plural(length, "time")} of \${schedule}\`,
     });
   return actionButton("Backfill", open);
 }
@@ -8256,8 +8285,10 @@ function previewOf({ from, to, times, newTimes, timeZone, next, warning }) {
   const [nextDate] = datesIn(next === undefined ? [] : [next], timeZone);
   const isNew = times.map((at) => newTimes.includes(at));
   const scheduled = plural(times.length, "scheduled time");
+  const isEmpty = newTimes.length === 0;
   return {
-    confirm: \`Backfill \${plural(newTimes.length, "time")}\`,
+    confirm: isEmpty ? "Nothing to backfill" : \`Backfill \${plural(newTimes.length, "time")}\`,
+    isEmpty,
     // An age such as "7d" would mean another range by the time of the confirmation.
     body: { from: new Date(from).toJSON(), to: new Date(to).toJSON() },
     parts: [
@@ -8338,9 +8369,7 @@ async function schedulesView(query, known) {
     "Workflow": ({ kind, isUnhosted }) => isUnhosted ? [kind, " ", box("span", "soft", "no node hosts it")] : kind,
     "Status": ({ isPaused, isEnded }) => badge(isPaused ? "paused" : isEnded ? "ended" : "active"),
     "When": drawTimes,
-    "Next run": (
-      { next },
-    ) => [when(next, known.at), " ", known.at - (next ?? Infinity) > OVERDUE_MS && badge("overdue")],
+    "Next run": (schedule) => drawNextRun(schedule, known.at),
     "Last run": ({ kind, last }) => {
       if (last === undefined) return "–";
       const link = html(
@@ -8378,6 +8407,19 @@ async function schedulesView(query, known) {
     card(query.get("kind") ?? "All kinds", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
   ];
   return { title: "Schedules", parts };
+}
+
+/**
+ * The next run by the browser's clock, and also by that of the schedule's time zone if it differs.
+ * @param {ScheduleRow} schedule
+ * @param {number} now
+ */
+function drawNextRun({ next, timeZone, every }, now) {
+  if (next === undefined) return "–";
+  const [inZone] = datesIn([next], timeZone);
+  const showsZone = every === undefined && inZone !== datesIn([next], undefined)[0];
+  const zoned = showsZone && box("p", "soft", \`\${inZone} in \${timeZone}\`);
+  return [when(next, now), " ", now - next > OVERDUE_MS && badge("overdue"), zoned];
 }
 
 /** A schedule's interval or cron expression, followed by its dates. @param {ScheduleRow} schedule */
@@ -9265,6 +9307,9 @@ const MARKS = 2;
 const PAUSE_KEEPS_SLOT = "The queue still admits paused workflows, so they can use up its limit and rate. If the " +
   'kind has queue.group, hold back a tenant by pausing its group under "Queues" instead.';
 
+const STEP_FINDS_TROUBLES = "The filter by step finds only workflows that are failing or held at that step, or were " +
+  "undone by it. It misses those that run or hang there without an error.";
+
 /** @type {StoredView} */
 async function workflowsView(given, known) {
   const kinds = known.kinds.filter(({ type }) => type === "workflow");
@@ -9359,6 +9404,7 @@ function drawList(list, { kind, query, filter, isNarrowed, choices }, known) {
       box("div", "statuses", choiceLinks("Status", links.slice(0, -MARKS)), marks),
       drawFilters(query, known),
     ),
+    filter.has("step") && box("p", "banner calm", STEP_FINDS_TROUBLES),
     list.isPartial && box("p", "banner calm", "The store is still indexing workflows, so some are missing here."),
     card(
       kind,
@@ -9431,9 +9477,12 @@ function stepLink(step) {
   return html("a", { class: "tag", dir: "auto", href: addressWith({ step, after: undefined }) }, step);
 }
 
-/** @param {Pick<WorkflowRow, "status" | "isFailing" | "isPaused" | "isIrreversible" | "waits">} workflow */
-function statusBadges({ status, isFailing, isPaused, isIrreversible, waits }) {
+/**
+ * @param {Pick<WorkflowRow, "status" | "isFailing" | "isPaused" | "isIrreversible" | "isCancelPending" | "waits">} workflow
+ */
+function statusBadges({ status, isFailing, isPaused, isIrreversible, isCancelPending, waits }) {
   const marks = [
+    ...isCancelPending ? ["cancellation pending"] : [],
     ...isFailing && status !== "held" ? ["failing"] : [],
     ...isPaused ? ["paused"] : [],
     ...waits === "queue" && status !== "held" ? ["waiting for the queue"] : [],
@@ -9484,6 +9533,7 @@ async function workflowView(query, known) {
   ];
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
+    workflow.isCancelPending && drawPendingCancel(),
     drawReason(workflow, known) || await drawChildTrouble(workflow, known),
     drawIrreversible(workflow),
     drawAwaited(workflow, known),
@@ -9518,6 +9568,12 @@ function actionsOf(workflow, known) {
       ],
     }),
   ];
+}
+
+function drawPendingCancel() {
+  const effect = "The workflow was cancelled or has timed out. Its completed steps are undone as soon as the hold " +
+    "ends, whether by a repair, a deployment or a rollback. To end it without those undos, terminate it.";
+  return keyed("cancel", box("section", "reason warn", html("h3", {}, "A cancellation is pending."), box("p", "", effect)));
 }
 
 /** Whether an irreversible step has succeeded, and not only begun. @param {WorkflowDocument} workflow */
@@ -9621,7 +9677,7 @@ function drawReason(workflow, { at, control }) {
       "p",
       "soft",
       "The workflow waits for a repair or a fix. A restart may retry it" +
-        (workflow.isIrreversible ? "." : ", and a timeout can still cancel it.") +
+        (workflow.isIrreversible || workflow.isCancelPending ? "." : ", and a timeout can still cancel it.") +
         (mayBeUndo ? " If a durable actor has rejected an undo, a retry gets the same answer." : ""),
     );
     return reason(

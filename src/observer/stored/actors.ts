@@ -26,7 +26,9 @@ export async function listKeys(inventory: Inventory, query: RequestFields): Prom
     const keys = [...new Set(found.flat())].filter((key) => after === undefined || compareText(key, after) > 0);
     return keys.sort(compareText).slice(0, limit).map((key) => ({ kind: kind.name, key }));
   };
-  const hintFor = (keys: readonly unknown[]) => keys.length === 0 ? straySpaceIn("prefix", prefix) : undefined;
+  const caseHint = prefix.toLowerCase() === prefix.toUpperCase() ? undefined : "The search is case-sensitive.";
+  const hintFor = (keys: readonly unknown[]) =>
+    keys.length === 0 ? straySpaceIn("prefix", prefix) ?? caseHint : undefined;
   if (name === undefined) {
     const kinds = await inventory.kinds();
     const found = await Promise.all(kinds.map((kind) => read(kind, FOUND_MAX + 1, prefixesIn(kind, prefix))));

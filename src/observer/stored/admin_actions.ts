@@ -5,13 +5,15 @@
  */
 
 import { type AnyMessage, MessageError, MessageRefusedError, Rejection, UnhandledMessageError } from "../../../mod.ts";
-import { CHECKS_INPUT, entity, excerptOf, internalsOf, workflow } from "../../entities/spi.ts";
+import { CHECKS_INPUT, entity, excerptOf, internalsOf, scheduledKeyOf, workflow } from "../../entities/spi.ts";
+import { ignore } from "../../actor/spi.ts";
 import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX, VALUE_DEPTH_MAX } from "../limits.ts";
 import { errorText } from "../shown_text.ts";
 import { BACKFILL_NAMES, planBackfill } from "./backfills.ts";
 import type { KindFinder, ReachedKind } from "./inventory.ts";
 import type { Disclosure } from "./disclosure.ts";
 import type { RepairProgress } from "./documents.ts";
+import { HoldTally } from "./holds.ts";
 import { quoted, RequestFields, RouteError, straySpaceIn, withHint } from "./query.ts";
 import { limitQueue, pauseQueue, resumeQueue } from "./queue_actions.ts";
 import { problemText } from "./read_deadline.ts";
@@ -91,6 +93,11 @@ async function send(body: Body, inventory: KindFinder, shown: Disclosure): Promi
     throw status.kind === "none" ? unknownWorkflow(kind, key) : error;
   });
   record.done();
+  if (kind.type === "workflow") {
+    const holds = new HoldTally(entities.system.clock);
+    holds.look(entities.at(workflow<unknown, unknown>(kind.name), key));
+    return await holds.addTo(ONE_CHANGED);
+  }
   // A reply can be the bare value of a hidden field, which no name would reveal.
   if (reply === undefined || !shown.isComplete) return ONE_CHANGED;
   return { ...ONE_CHANGED, reply: excerptOf(reply, [], 0, REPAIR_BYTES_MAX) };
@@ -98,15 +105,19 @@ async function send(body: Body, inventory: KindFinder, shown: Disclosure): Promi
 
 async function backfill(body: Body, inventory: KindFinder): Promise<RepairProgress> {
   const query = RequestFields.of(body, ["action", ...BACKFILL_NAMES]);
-  const { from, to } = await planBackfill(inventory, query);
+  const { from, to, newTimes } = await planBackfill(inventory, query);
   const kind = await inventory.scheduledKind(query.required("kind"));
   const name = query.required("schedule");
+  const planned = newTimes.map((at) => scheduledKeyOf(name, at));
+  // A repeat of the request finds no new times, and must still give the first answer.
+  const first = await kind.view.request?.remember(kind.name, planned).catch(ignore("Only a repeat needs it"));
+  const newKeys = first ?? planned;
   const range = { from: new Date(from).toISOString(), to: new Date(to).toISOString() };
   const record = recorder(kind, "backfill", name, { schedule: name, ...range });
   const keys = await kind.view.schedule(workflow(kind.name), name).backfill(new Date(from), new Date(to), TIMED)
     .catch(record.failed);
   record.done({ runs: keys.length });
-  return { ...ONE_CHANGED, keys };
+  return { ...ONE_CHANGED, ...newKeys.length === 0 && { changed: 0, unchanged: 1 }, keys, newKeys };
 }
 
 async function deleteSchedule(body: Body, inventory: KindFinder): Promise<RepairProgress> {

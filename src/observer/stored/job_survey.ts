@@ -114,8 +114,16 @@ async function readFailures(kind: ReachedKind): Promise<Pick<Failures, "groups" 
   const now = internalsOf(entities)!.now();
   const isRecent = ({ endedAt = 0 }: { readonly endedAt?: number | undefined }) => endedAt > now - FAILED_RECENTLY_MS;
   const failures = rows.filter((row) => hasFailedSince(row, now - FAILED_EARLIER_MS)).map((row) => {
-    const { key, startedAt, endedAt } = row;
-    return { source: "failed" as const, kind: name, key, ...listedErrorsOf(row)[0]!, startedAt, endedAt };
+    const { key, isIrreversible, startedAt, endedAt } = row;
+    return {
+      source: "failed" as const,
+      kind: name,
+      key,
+      isIrreversible,
+      ...listedErrorsOf(row)[0]!,
+      startedAt,
+      endedAt,
+    };
   });
   const earlier = failures.filter((failure) => !isRecent(failure));
   const isPartial = rows.length === UNDONE_READ_MAX;

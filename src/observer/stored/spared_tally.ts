@@ -1,5 +1,5 @@
 /**
- * Counts the workflows that a bulk repair leaves alone, by reason.
+ * Counts the workflows that a bulk repair or its preview leaves alone, by reason.
  * @module
  */
 
@@ -10,16 +10,16 @@ import type { SparedWorkflows } from "./documents.ts";
 export class SparedTally {
   readonly #byReason: Map<string, SparedWorkflows> = new Map();
 
-  /** `gone` workflows have left the filter. Nobody has kept their keys. */
-  constructor(gone: number) {
-    const reason = "it no longer matches the filter";
-    if (gone > 0) this.#byReason.set(reason, { reason, count: gone, keys: [] });
+  constructor(first?: SparedWorkflows) {
+    if (first !== undefined && first.count > 0) this.#byReason.set(first.reason, first);
   }
 
-  add(key: string, reason: string): void {
+  /** `key` is undefined if it is unknown which workflow it is. */
+  add(key: string | undefined, reason: string): void {
     const { count = 0, keys = [] } = this.#byReason.get(reason) ?? {};
     if (count === 0 && this.#byReason.size === REPAIR_ERRORS_MAX) return;
-    this.#byReason.set(reason, { reason, count: count + 1, keys: [...keys, key].slice(0, REPAIR_ERRORS_MAX) });
+    const isNamed = key !== undefined && keys.length < REPAIR_ERRORS_MAX;
+    this.#byReason.set(reason, { reason, count: count + 1, keys: isNamed ? [...keys, key] : keys });
   }
 
   get result(): readonly SparedWorkflows[] {

@@ -6,7 +6,7 @@
 import { sharedCauseOf } from "../../entities/spi.ts";
 import { keepStart } from "../../actor/spi.ts";
 import { CAUSES_OF_KIND_MAX, ERROR_CHARS_MAX, STEPS_OF_CAUSE_MAX } from "../limits.ts";
-import type { TroubleGroup } from "./documents.ts";
+import type { TroubleGroup, WorkflowRow } from "./documents.ts";
 import { ErrorTally } from "./error_tally.ts";
 import { adviceFor } from "./holds.ts";
 
@@ -14,7 +14,8 @@ import { adviceFor } from "./holds.ts";
 export type Troubled =
   & Pick<TroubleGroup, "source" | "kind" | "name" | "error">
   & TroubleGroup["some"][number]
-  & { readonly step?: string | undefined; readonly isIrreversible?: true | undefined }
+  & Pick<WorkflowRow, "isIrreversible" | "isCancelPending">
+  & { readonly step?: string | undefined }
   & { readonly startedAt?: number; readonly endedAt?: number | undefined };
 
 /** How many members of a group are listed by key. */
@@ -46,6 +47,7 @@ function groupOf(all: readonly Troubled[], cause: string | undefined): TroubleGr
   const starts = troubles.flatMap(({ startedAt }) => startedAt ?? []);
   const ends = troubles.flatMap(({ endedAt }) => endedAt ?? []);
   const irreversible = troubles.filter(({ isIrreversible }) => isIrreversible).length;
+  const cancelPending = troubles.filter(({ isCancelPending }) => isCancelPending).length;
   const tally = new ErrorTally();
   for (const trouble of troubles) tally.add(trouble.error);
   return {
@@ -58,6 +60,7 @@ function groupOf(all: readonly Troubled[], cause: string | undefined): TroubleGr
     some,
     ...tally.result,
     ...irreversible > 0 && { irreversible },
+    ...cancelPending > 0 && { cancelPending },
     ...starts.length > 0 && { since: Math.min(...starts), failedSince: Math.min(...ends) },
     ...source === "held" && cause !== undefined && { advice: adviceFor(error) },
   };

@@ -1,6 +1,6 @@
 // Bulk repairs through the observer of a replica that does not run the workflows.
 
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertObjectMatch } from "@std/assert";
 import { Entities, workflow } from "@cinema/cinema/durable";
 import { observer } from "../../../src/observer/mod.ts";
 import type { GroupRow } from "../../../src/observer/stored/documents.ts";
@@ -17,12 +17,12 @@ async function service(stack: AsyncDisposableStack, host: (worker: Entities) => 
   // With the same URL, it would replace the worker, as in a hot reload.
   const web = stack.use(await Entities.open(`${url}?user=${new URL(url).username}`));
   host(worker);
-  const [page] = [web, worker].map(({ system, node }) =>
+  const [page, workerPage] = [web, worker].map(({ system, node }) =>
     stack.use(observer(system, { cluster: node, token: TOKEN, admin: true, control: true, data: true }))
   );
   const { read, post } = client(page!, (promise) => promise);
   await until(async () => (await read("kinds.json")).kinds.length > 0);
-  return { worker, page: page!, read, post };
+  return { worker, page: page!, read, post, atWorker: client(workerPage!, (promise) => promise) };
 }
 
 Deno.test("A bulk cancel at another replica leaves the orders alone that are paid after it has listed them", async () => {
@@ -78,7 +78,7 @@ Deno.test("A cancel that is confirmed at another replica spares the orders that 
   // The replicas' estimates of the store's time can differ by a moment.
   const hasFailed = async (key: string, times: number) => (await worker.at(Orders, key).status()).tries! >= times;
   await until(async () => (await Promise.all(KEYS.map((key) => hasFailed(key, 3)))).every(Boolean));
-  const { count, seenAt, steps } = await read("count.json?kind=order&error=fetch");
+  const { count, seenAt, keys, steps } = await read("count.json?kind=order&error=fetch&action=cancel");
   assertEquals(steps, [{ step: "charge", count: KEYS.length }]);
   const { tries } = await worker.at(Orders, KEYS[0]!).status();
   await until(() => hasFailed(KEYS[0]!, tries! + 2));
@@ -86,11 +86,53 @@ Deno.test("A cancel that is confirmed at another replica spares the orders that 
   const shipped = KEYS.slice(0, 5);
   for (const key of shipped) charged.add(key);
   await until(async () => await worker.count(Orders, { step: "notify" }) === shipped.length);
-  const { body } = await post({ action: "cancel", kind: "order", filter: { error: "fetch" }, count, seenAt });
+  const { body } = await post({ action: "cancel", kind: "order", filter: { error: "fetch" }, count, seenAt, keys });
   assertEquals([body.changed, body.unchanged, body.failed], [KEYS.length - shipped.length, shipped.length, 0]);
   assertEquals(body.spared[0].keys.toSorted(), shipped.toSorted());
   await until(async () => await worker.count(Orders, { status: "undone" }) === body.changed);
   assertEquals(refunded, []);
+});
+
+Deno.test("A cancel at another replica speaks of the orders of its preview, while others enter and leave the filter", async () => {
+  const packable = new Set<string>(["shipped"]);
+  const refunded: string[] = [];
+  const Orders = workflow<void, void, { type: "paid" | "delivered" }>("order");
+  await using stack = new AsyncDisposableStack();
+  const { worker, read, post, atWorker } = await service(stack, (worker) => {
+    worker.host(Orders, async (_, { key, receive, step }) => {
+      await step("charge", () => {}, { undo: () => void refunded.push(key) });
+      await receive("paid");
+      const pack = () => packable.has(key) ? undefined : Promise.reject(new Error("No boxes"));
+      await step("pack", pack, { backoff: () => 200, abortOnCancel: true });
+      await step("ship", () => {}, { irreversible: true });
+      await receive("delivered");
+    });
+  });
+  const leavers = [..."012"];
+  const stayers = [..."3456789"];
+  const newcomers = [..."abcd"];
+  const pay = (keys: string[]) => Promise.all(keys.map((key) => worker.at(Orders, key).send({ type: "paid" })));
+  const hasFailedAgain = async (key: string) => (await worker.at(Orders, key).status()).tries! >= 3;
+  for (const key of ["shipped", ...leavers, ...stayers, ...newcomers]) await worker.at(Orders, key).start();
+  await pay(["shipped", ...leavers, ...stayers]);
+  // The replicas' estimates of the store's time can differ by a moment.
+  await until(async () => (await Promise.all([...leavers, ...stayers].map(hasFailedAgain))).every(Boolean));
+  const { count, seenAt, keys } = await atWorker.read("count.json?kind=order&isFailing=true&step=pack&action=cancel");
+
+  for (const key of leavers) packable.add(key);
+  await pay(newcomers);
+  await until(async () => (await read("count.json?kind=order&action=cancel")).irreversible === leavers.length + 1);
+  await until(async () => await worker.count(Orders, { step: "pack" }) === stayers.length + newcomers.length);
+  const filter = { isFailing: true, step: "pack" };
+  const { body } = await post({ action: "cancel", kind: "order", filter, count, seenAt, keys });
+
+  assertObjectMatch(body, { total: 10, changed: 7, unchanged: 3, failed: 0 });
+  assertEquals(body.spared, [{ reason: "it has moved on since the preview", count: 3, keys: leavers }]);
+  assertEquals(body.hint, "Not included: 4 other workflows have come to match the filter since the preview.");
+  await until(async () => await worker.count(Orders, { status: "undone" }) === stayers.length);
+  assertEquals(refunded.toSorted(), stayers);
+  const rest = await read("count.json?kind=order&status=running&action=cancel");
+  assertEquals({ keys: rest.keys.toSorted(), exempt: rest.exempt[0].count }, { keys: newcomers, exempt: 4 });
 });
 
 Deno.test("Another replica pauses a tenant, changes a limit, and backfills in the schedule's zone", async () => {

@@ -10,7 +10,7 @@
 import { addressOf, addressWith } from "./address.js";
 import { backfillButton, deleteScheduleButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
-import { count, dateAndTime, duration, exactSpan, localDate } from "./format.js";
+import { count, dateAndTime, datesIn, duration, exactSpan, localDate } from "./format.js";
 import {
   badge,
   box,
@@ -44,9 +44,7 @@ export async function schedulesView(query, known) {
     "Workflow": ({ kind, isUnhosted }) => isUnhosted ? [kind, " ", box("span", "soft", "no node hosts it")] : kind,
     "Status": ({ isPaused, isEnded }) => badge(isPaused ? "paused" : isEnded ? "ended" : "active"),
     "When": drawTimes,
-    "Next run": (
-      { next },
-    ) => [when(next, known.at), " ", known.at - (next ?? Infinity) > OVERDUE_MS && badge("overdue")],
+    "Next run": (schedule) => drawNextRun(schedule, known.at),
     "Last run": ({ kind, last }) => {
       if (last === undefined) return "–";
       const link = html(
@@ -84,6 +82,19 @@ export async function schedulesView(query, known) {
     card(query.get("kind") ?? "All kinds", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
   ];
   return { title: "Schedules", parts };
+}
+
+/**
+ * The next run by the browser's clock, and also by that of the schedule's time zone if it differs.
+ * @param {ScheduleRow} schedule
+ * @param {number} now
+ */
+function drawNextRun({ next, timeZone, every }, now) {
+  if (next === undefined) return "–";
+  const [inZone] = datesIn([next], timeZone);
+  const showsZone = every === undefined && inZone !== datesIn([next], undefined)[0];
+  const zoned = showsZone && box("p", "soft", `${inZone} in ${timeZone}`);
+  return [when(next, now), " ", now - next > OVERDUE_MS && badge("overdue"), zoned];
 }
 
 /** A schedule's interval or cron expression, followed by its dates. @param {ScheduleRow} schedule */

@@ -12,16 +12,16 @@ import { box, errorLines } from "./parts.js";
 
 /**
  * If the errors are too many to list, those that occur once are only examples, of which one is enough.
- * @param {Partial<DistinctErrors>} group
+ * @param {Partial<DistinctErrors> & { cause?: string | undefined }} group
  * @param {(one: ErrorCount) => Part} choose Draws the control that selects the workflows with one error.
  */
-export function drawErrorCounts({ errors = [], distinctErrors = 0 }, choose) {
+export function drawErrorCounts({ errors = [], distinctErrors = 0, cause }, choose) {
   const shown = errors.filter((one, at) => at === 0 || one.count > 1 || distinctErrors === errors.length);
   const rows = shown.map((one) =>
     box("div", "error-count", box("strong", "", `${count(one.count)} ×`), errorLines(one.error), choose(one))
   );
   const rest = distinctErrors - shown.length;
-  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", `and ${plural(rest, "other error")}`));
+  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", `and ${plural(rest, cause === undefined ? "other error" : "similar error")}`));
 }
 
 /**

@@ -98,7 +98,7 @@ export function localDate(at) {
 /**
  * The same for several times, in a time zone such as "Europe/Berlin".
  * @param {readonly number[]} times
- * @param {string} timeZone
+ * @param {string | undefined} timeZone
  */
 export function datesIn(times, timeZone) {
   const format = new Intl.DateTimeFormat("en-GB", { ...WITH_ZONE, timeZone });

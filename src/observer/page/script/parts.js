@@ -39,6 +39,7 @@ const LOOKS = {
   "waiting for the queue": ["calm", "idle"],
   "delayed": ["calm", "idle"],
   "irreversible": ["calm", "chevron"],
+  "cancellation pending": ["warn", "undo"],
   "done": ["good", "up"],
   "active": ["good", "up"],
   "cancelled": ["calm", "close"],

@@ -51,6 +51,7 @@ export async function workflowView(query, known) {
   ];
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
+    workflow.isCancelPending && drawPendingCancel(),
     drawReason(workflow, known) || await drawChildTrouble(workflow, known),
     drawIrreversible(workflow),
     drawAwaited(workflow, known),
@@ -85,6 +86,12 @@ function actionsOf(workflow, known) {
       ],
     }),
   ];
+}
+
+function drawPendingCancel() {
+  const effect = "The workflow was cancelled or has timed out. Its completed steps are undone as soon as the hold " +
+    "ends, whether by a repair, a deployment or a rollback. To end it without those undos, terminate it.";
+  return keyed("cancel", box("section", "reason warn", html("h3", {}, "A cancellation is pending."), box("p", "", effect)));
 }
 
 /** Whether an irreversible step has succeeded, and not only begun. @param {WorkflowDocument} workflow */
@@ -188,7 +195,7 @@ function drawReason(workflow, { at, control }) {
       "p",
       "soft",
       "The workflow waits for a repair or a fix. A restart may retry it" +
-        (workflow.isIrreversible ? "." : ", and a timeout can still cancel it.") +
+        (workflow.isIrreversible || workflow.isCancelPending ? "." : ", and a timeout can still cancel it.") +
         (mayBeUndo ? " If a durable actor has rejected an undo, a retry gets the same answer." : ""),
     );
     return reason(

@@ -38,6 +38,8 @@ export interface Incident extends Moment {
   readonly fates: readonly Fate[];
   readonly thinkMs: number;
   readonly to: number;
+  /** Whether the confirmation has the keys of the preview, or only its count. */
+  readonly passesKeys: boolean;
 }
 
 /** What the provider has seen of an order. Times are those of the simulation. */
@@ -66,7 +68,9 @@ export function drawIncident(dice: Dice, faults: readonly Fault[], id: string): 
     .map((is) => ({ is, afterMs: dice.below(is === "recovers" ? 50 : thinkMs + 100) }));
   const filter = dice.pick<Incident["filter"]>([{ isFailing: "true" }, { error: ERROR }, { step: "charge" }]);
   const action = dice.pick(["cancel", "terminate"]);
-  return { kind: "incident", id, ...drawMoment(dice, faults), action, filter, fates, thinkMs, to: dice.below(60) };
+  const moment = drawMoment(dice, faults);
+  const to = dice.below(60);
+  return { kind: "incident", id, ...moment, action, filter, fates, thinkMs, to, passesKeys: to % 4 > 0 };
 }
 
 /** Plays the incidents of a plan through the observer's code, and judges them. */
@@ -112,13 +116,20 @@ export class Incidents {
     await this.#on(from, ({ entities }) => Promise.all(sales.keys().map((key) => entities!.at(Sales, key).start(id))));
     await replicas.sleep(LEAD_MS);
     const filter = { ...incident.filter, tag: `incident=${id}` };
-    const query = RequestFields.of(filter, FILTER_NAMES);
+    const query = RequestFields.of({ ...filter, details: incident.passesKeys }, [...FILTER_NAMES, "details"]);
     const preview = await this.#on(from, (run) => countWorkflows(kindIn(run), query, SHOWS_ALL, run.leaving.signal));
     const seenAt = replicas.now;
     history.note(id, `has the preview ${JSON.stringify(preview)}`);
     for (const sale of sales.values()) sale.turnsAt = seenAt + sale.fate.afterMs;
     await replicas.sleep(incident.thinkMs);
-    const body = { action, kind: Sales.name, filter, count: preview?.count, seenAt: preview?.seenAt };
+    const body = {
+      action,
+      kind: Sales.name,
+      filter,
+      count: preview?.count,
+      seenAt: preview?.seenAt,
+      keys: preview?.keys,
+    };
     const result = preview && await this.#on(to, (run) => confirm(body, kindIn(run)));
     history.note(id, `has the result ${JSON.stringify(result)}`);
     for (const sale of sales.values()) sale.isHealed = true;

@@ -272,10 +272,14 @@ Deno.test("a repair with a filter prints the count, and changes nothing without 
   const onError = (text: string) => text.includes("[y/N]") && asked.resolve();
   assertEquals(await ok(cinema(pause, { stdin, isInteractive: true, onError })), "2 changed, 0 unchanged, 0 failed\n");
   assertEquals(await paused(), "2\n");
-  const counts = { total: 3, changed: 1, unchanged: 2, failed: 0, held: 0 };
-  const spared = [{ reason: "it is already paused, or has ended", count: 2, keys: ["1", "2"] }];
+  await fails(
+    cinema(pause, { isInteractive: true }),
+    /2 left out \(it is already paused\): 2, 1\n[^]*Do you want to pause 1 of them\?/,
+  );
+  const counts = { total: 1, changed: 1, unchanged: 0, failed: 0, held: 0 };
+  const exempt = [{ reason: "it is already paused", count: 2, keys: ["2", "1"] }];
   assertEquals(await json(cinema(`${pause} --yes --json`)), [
-    { kind: "order", action: "pause", ...counts, errors: [], holds: [], spared },
+    { kind: "order", action: "pause", ...counts, errors: [], holds: [], exempt },
   ]);
   assertEquals(await ok(cinema("cancel order --tag customer=eve")), "0 changed, 0 unchanged, 0 failed\n");
 });
@@ -293,7 +297,11 @@ Deno.test("--step selects workflows, and a repair names those that have moved on
   entities.host(Sales);
   for (const key of failsAt.keys()) await entities.at(Sales, key).start();
   await until(async () => await entities.count(Sales, { isFailing: true }) === 3);
-  assertMatch(await ok(shop.cinema("list sale --step notify")), /^KEY.*\n3 .* notify: fetch failed\n$/);
+  const listed = await shop.cinema("list sale --step notify");
+  assertMatch(listed.out, /^KEY.*\n3 .* notify: fetch failed\n$/);
+  for (const { err } of [listed, await shop.cinema("pause sale --step charge")]) {
+    assertMatch(err, /--step finds only workflows that are failing or held/);
+  }
   const asked = Promise.withResolvers<void>();
   const stdin = ReadableStream.from((async function* () {
     await asked.promise;
@@ -312,21 +320,19 @@ Deno.test("--step selects workflows, and a repair names those that have moved on
   await fails(shop.cinema("skip sale --step notify --no-result"), /<key> is missing/, 2);
 });
 
-Deno.test("a repair changes nothing if more workflows match than were confirmed", async () => {
+Deno.test("send says that the workflow is then held, and list and show say that its cancellation is pending", async () => {
   await using shop = await openShop();
-  await startOrders(shop, "wait", "running", ["1", "2"]);
-  await shop.entities.at(Orders, "1").pause();
-  const asked = Promise.withResolvers<void>();
-  const stdin = ReadableStream.from((async function* () {
-    await asked.promise;
-    await shop.entities.at(Orders, "2").pause();
-    yield new TextEncoder().encode("y\n");
-  })());
-  const onError = (text: string) => text.includes("[y/N]") && asked.resolve();
-  await fails(
-    shop.cinema("terminate order --paused", { stdin, isInteractive: true, onError }),
-    /Nothing was changed.*more than the 1 that were confirmed: repeat the command/,
-  );
+  const parcels = hostParcels(shop);
+  await parcels.start("1");
+  parcels.firstStep = "wrap";
+  await parcels.ref("1").retry({ version: "0" });
+  await until(async () => (await parcels.ref("1").status()).kind === "held");
+  const sent = await shop.cinema(["send", "parcel", "1", '{"type":"go"}']);
+  assertMatch(`${sent.code} ${sent.out}`, /^1 Sent the message to "parcel\/1", but it is held: its code/);
+  const described = async () => await ok(shop.cinema("list parcel")) + await ok(shop.cinema("show parcel 1"));
+  assertEquals((await described()).match(/cancellation/i), null);
+  await fails(shop.cinema("cancel parcel 1"), /it is held/);
+  assertMatch(await described(), /held .*\(cancellation pending\)[^]*Cancellation +pending: /);
 });
 
 Deno.test("with --yes, a repair changes no more workflows than it has announced", async () => {
@@ -337,10 +343,10 @@ Deno.test("with --yes, a repair changes no more workflows than it has announced"
     if (request.method === "POST") await shop.entities.at(Orders, "2").pause();
     return await shop.page(request, info);
   });
-  await fails(
-    shop.cinema(`terminate order --paused --yes --service ${proxy.url}`),
-    /^1 workflow matches[^]*Nothing was changed.*more than the 1 that were confirmed: repeat the command/,
-  );
+  const { out, err } = await shop.cinema(`terminate order --paused --yes --service ${proxy.url}`);
+  assertEquals(out, "1 changed, 0 unchanged, 0 failed\n");
+  assertMatch(err, /^1 workflow matches[^]*Not included: 1 other workflow has come to match/);
+  assertEquals((await shop.entities.at(Orders, "2").status()).kind, "running");
 });
 
 Deno.test("--error selects workflows for a list and a repair, and failures give the exit code 1", async () => {

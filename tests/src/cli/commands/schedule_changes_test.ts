@@ -65,6 +65,20 @@ Deno.test("a backfill includes its last day and shows its times before it asks, 
   await fails(cinema("backfill-schedule blocked daily --since 2020-01-01"), /more than 1000 runs would wait/);
 });
 
+Deno.test("a backfill counts only its new times, and the next run is also shown in the schedule's zone", async () => {
+  await using shop = await openShop();
+  const entities = shop.entities as Entities;
+  entities.host(Reports);
+  await entities.schedule(Reports, "daily").set({ cron: "0 7 * * *", timeZone: "Asia/Tokyo" });
+  assertMatch(await ok(shop.cinema("schedules")), /T22:00:00Z \(\S+T07:00:00\+09:00\)\n/);
+  const backfill = "backfill-schedule report daily --since 2026-01-01 --until";
+  assertMatch(await ok(shop.cinema(`${backfill} 2026-01-03`)), /^Backfilled 3 times of/);
+  assertMatch(await ok(shop.cinema(`${backfill} 2026-01-03`, { isInteractive: true })), /^Nothing to backfill/);
+  const [{ outcome, newKeys }] = await json(shop.cinema(`${backfill} 2026-01-03 --json`));
+  assertEquals({ outcome, newKeys }, { outcome: "unchanged", newKeys: [] });
+  assertMatch(await ok(shop.cinema(`${backfill} 2026-01-04`)), /^Backfilled 1 time of/);
+});
+
 Deno.test("admin alone is enough to backfill and delete a schedule, and does not list the schedules", async () => {
   await using shop = await openShop(undefined, { admin: true, data: false, control: false });
   const [{ cinema }, entities] = [shop, shop.entities as Entities];

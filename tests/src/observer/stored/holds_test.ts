@@ -3,6 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { observer } from "../../../../src/observer/mod.ts";
+import type { WorkflowsDocument } from "../../../../src/observer/stored/documents.ts";
 import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
@@ -34,7 +35,7 @@ Deno.test("a bulk retry counts the workflows that another node holds again, and 
   await sim.advance(5_000);
   for (const key of "123") await sim.run(web.entities.at(Parcels, key).start());
   await sim.advance(1_000);
-  const { post } = client(web.page, (promise) => sim.run(promise));
+  const { post, read } = client(web.page, (promise) => sim.run(promise));
   const retryHeld = async () => {
     const { body } = await post({ action: "retry", kind: "parcel", filter: { status: "held" }, count: 3 });
     return [body.changed, body.held, body.holds?.length];
@@ -45,6 +46,11 @@ Deno.test("a bulk retry counts the workflows that another node holds again, and 
   assertEquals([body.changed, body.held, body.holds[0].needsOtherCode], [1, 1, true]);
   await post({ action: "retry", kind: "parcel", key: "2" });
   assertEquals(await retryHeld(), [2, 2, 1]);
+  const { workflows }: WorkflowsDocument = await read("workflows.json?kind=parcel&status=held");
+  assertEquals(workflows.filter(({ isCancelPending }) => isCancelPending).map(({ key }) => key), ["1"]);
+  assertEquals((await read("workflow.json?kind=parcel&key=1")).isCancelPending, true);
+  assertEquals((await read("troubles.json")).groups[0].cancelPending, 1);
   firstStep = "pack";
   assertEquals(await retryHeld(), [2, undefined, undefined]);
+  assertEquals((await read("workflow.json?kind=parcel&key=1")).isCancelPending, undefined);
 });

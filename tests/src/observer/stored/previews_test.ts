@@ -1,12 +1,15 @@
 // A confirmed repair leaves alone each workflow to which something has happened since its preview.
 
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertObjectMatch } from "@std/assert";
 import { Rejection } from "../../../../mod.ts";
 import { workflow } from "../../../../src/durable/mod.ts";
+import { PREVIEW_KEYS_LENGTH_MAX } from "../../../../src/observer/limits.ts";
+import type { CountDocument, WorkflowsDocument } from "../../../../src/observer/stored/documents.ts";
 import { type Service, service } from "./two_replicas.ts";
 
 const DAY = 86_400_000;
 const HAS_CHANGED = "it has changed since the preview";
+const MOVED_ON = "it has moved on since the preview";
 
 /** Orders whose steps do what `problems` says for "KEY STEP": they throw that text, or hang. */
 async function shop() {
@@ -30,35 +33,81 @@ async function shop() {
       for (const [task, problem] of Object.entries(given)) problems.set(task, problem);
       for (const task of problems.keys()) await all.settle(all.entities.at(Orders, task.split(" ")[0]!).start());
     },
-    /** Reads a preview, lets time pass after `meanwhile`, and then terminates. */
-    async terminate(filter: Record<string, string>, meanwhile: () => unknown) {
-      const { count, seenAt } = await all.read(`count.json?kind=order&${new URLSearchParams(filter)}`);
+    /** Reads a preview, lets time pass after `meanwhile`, and then confirms. `fields` replace those of the request. */
+    async repair(action: string, filter: Record<string, string>, meanwhile: () => unknown, fields = {}) {
+      const query = new URLSearchParams({ action, ...filter });
+      const { count, seenAt, keys } = await all.read(`count.json?kind=order&${query}`);
       await all.sim.advance(100);
       meanwhile();
       await all.sim.advance(10_000);
-      return (await all.post({ action: "terminate", kind: "order", filter, count, seenAt })).body;
+      return (await all.post({ action, kind: "order", filter, count, seenAt, keys, ...fields })).body;
     },
   };
 }
 
 Deno.test("a bulk repair spares the orders that have moved on or that nobody saw, and accounts for all", async () => {
-  const { start, problems, terminate } = await shop();
+  const { start, problems, repair } = await shop();
   let attempts = 0;
   const withNewId = () => `fetch failed for r-${attempts++}`;
   const failing = Object.fromEntries(["moves", "ends", "leaves"].map((key) => [`${key} charge`, "fetch failed"]));
   await start({ ...failing, "stays charge": withNewId, "moves notify": "fetch failed", "unseen charge": "hangs" });
-  const { total, changed, unchanged, spared, hint } = await terminate({ isFailing: "true" }, () => {
+  const { total, changed, unchanged, spared, hint } = await repair("terminate", { isFailing: "true" }, () => {
     for (const task of Object.keys(failing)) problems.delete(task);
     problems.set("unseen charge", withNewId);
   });
   assertEquals({ total, changed, unchanged }, { total: 4, changed: 1, unchanged: 3 });
-  assertEquals(spared[0], { reason: "it no longer matches the filter", count: 1, keys: [] });
-  assertEquals({ ...spared[1], keys: spared[1].keys.sort() }, {
-    reason: HAS_CHANGED,
-    count: 2,
-    keys: ["moves", "unseen"],
-  });
-  assertMatch(hint, /pause it first/);
+  assertEquals({ ...spared[0], keys: spared[0].keys.sort() }, { reason: MOVED_ON, count: 2, keys: ["ends", "leaves"] });
+  assertEquals(spared[1], { reason: HAS_CHANGED, count: 1, keys: ["moves"] });
+  assertMatch(hint, /pause it first.* Not included: 1 other workflow has/);
+});
+
+Deno.test("the result of a bulk repair speaks of its preview, although as many orders enter the filter as leave it", async () => {
+  const leavers = ["0", "1", "2"];
+  const newcomers = ["a", "b", "c"];
+  const withKeys = {
+    keys: leavers,
+    hint: "Not included: 3 other workflows have come to match the filter since the preview.",
+  };
+  const cases = [
+    { action: "cancel", fields: {}, ...withKeys },
+    { action: "pause", fields: {}, ...withKeys },
+    { action: "cancel", fields: { keys: undefined }, keys: [], hint: undefined },
+  ];
+  for (const { action, fields, keys, hint } of cases) {
+    const { start, problems, repair, read } = await shop();
+    const failing = [..."0123456789"].map((key) => [`${key} charge`, "No boxes"]);
+    await start(Object.fromEntries([...failing, ...newcomers.map((key) => [`${key} charge`, "hangs"])]));
+    const result = await repair(action, { isFailing: "true", step: "charge" }, () => {
+      for (const key of leavers) problems.delete(`${key} charge`);
+      for (const key of newcomers) problems.set(`${key} charge`, "No boxes");
+    }, fields);
+    assertObjectMatch(result, { total: 10, changed: 7, unchanged: 3, failed: 0 });
+    assertEquals({ spared: result.spared, hint: result.hint }, {
+      spared: [{ reason: MOVED_ON, count: 3, keys }],
+      hint,
+    });
+    const { workflows } = await read("workflows.json?kind=order&status=running&isPaused=false");
+    assertEquals(workflows.map(({ key }: { key: string }) => key).sort(), newcomers);
+  }
+});
+
+Deno.test("a repair refuses keys that are no list of strings or have no filter, and an empty list changes nothing", async () => {
+  const { start, post } = await shop();
+  await start({ "1 charge": "No boxes" });
+  const request = { action: "terminate", kind: "order" };
+  for (const fields of [{ filter: {}, keys: "1" }, { filter: {}, keys: [1] }, { key: "1", keys: ["1"] }]) {
+    assertMatch((await post({ ...request, ...fields })).body.error, /^"keys" must be a list of strings/);
+  }
+  assertObjectMatch((await post({ ...request, filter: {}, keys: [] })).body, { total: 0, changed: 0 });
+});
+
+Deno.test("a preview has no keys if they would not fit into the repair", async () => {
+  const Jobs = workflow("job", (_: void, { sleep }) => sleep(DAY));
+  const { read, settle, entities } = await service((worker) => worker.host(Jobs));
+  const keys = Array.from({ length: PREVIEW_KEYS_LENGTH_MAX / 1_000 }, (_, n) => `${n}`.padEnd(1_000, "-"));
+  await settle(Promise.all(keys.map((key) => entities.at(Jobs, key).start())));
+  const preview = await read("count.json?kind=job&action=cancel");
+  assertEquals({ count: preview.count, keys: preview.keys }, { count: keys.length, keys: undefined });
 });
 
 Deno.test("a repair by error or step spares an order that had another error, or another step, at the preview", async () => {
@@ -69,13 +118,12 @@ Deno.test("a repair by error or step spares an order that had another error, or 
     [{ step: "charge" }, { "a charge": "hangs", "a reserve": "SMTP 451" }],
   ];
   for (const [filter, before] of cases) {
-    const { start, problems, terminate } = await shop();
+    const { start, problems, repair, read } = await shop();
     await start({ ...before, "stays charge": "SMTP 451", "leaves charge": "SMTP 451" });
-    const { changed, spared } = await terminate(
-      filter,
-      () => problems.set("a charge", "SMTP 451").delete("leaves charge"),
-    );
-    assertEquals({ changed, keys: spared.at(-1).keys }, { changed: 1, keys: ["a"] }, JSON.stringify(before));
+    const meanwhile = () => problems.set("a charge", "SMTP 451").delete("leaves charge");
+    const { changed } = await repair("terminate", filter, meanwhile, { keys: undefined });
+    const { status } = await read("workflow.json?kind=order&key=a");
+    assertEquals({ changed, status }, { changed: 1, status: "running" }, JSON.stringify(before));
   }
 });
 
@@ -144,6 +192,7 @@ Deno.test("pause and retry reach a workflow that has moved on, but none that has
   for (const [action, changed] of Object.entries({ cancel: 0, pause: 1, resume: 0 })) {
     const { body } = await post({ ...request, action });
     assertEquals({ total: body.total, changed: body.changed }, { total: 1, changed }, action);
+    assertEquals(/pause it first/.test(body.hint), action === "cancel");
   }
   const paused = await read("count.json?kind=poll&isPaused=true");
   await settle(Promise.resolve());
@@ -170,6 +219,52 @@ Deno.test("a failing order that is past an irreversible step is listed as such, 
   assertMatch(body.spared[0].reason, /irreversible step "ship"/);
 });
 
+Deno.test("a preview leaves out the workflows to which its action cannot apply, and its result has all the others", async () => {
+  const Orders = workflow<string, void, { type: "go" }>("order");
+  const { read, post, settle, entities } = await service((worker) =>
+    worker.host(Orders, async (fate, { call, receive, step }) => {
+      if (fate === "calls") await call(Orders, "child", "refused");
+      await step("charge", () => {}, { undo: () => fate === "undoing" ? new Promise(() => {}) : undefined });
+      if (fate === "failing") await step("pack", () => Promise.reject(new Error("503")), { backoff: () => DAY });
+      const ship = () => fate.includes("shipping") ? new Promise(() => {}) : undefined;
+      if (fate.includes("ship")) await step("ship", ship, { irreversible: true });
+      if (/refused|forked|undoing/.test(fate)) throw new Rejection("No");
+      if (!fate.includes("done")) await receive("go");
+    })
+  );
+  const unfinished = ["failing", "paused", "shipped", "shipping", "undoing", "waiting"];
+  const ended = ["calls", "forked", "refused", "shipped, done", "shipped, refused", "shipping, terminated"];
+  for (const fate of [...unfinished, ...ended]) await settle(entities.at(Orders, fate).start(fate));
+  await settle(entities.at(Orders, "paused").pause());
+  await settle(entities.at(Orders, "shipping, terminated").terminate());
+  await settle(entities.at(Orders, "forked").fork("fork"));
+
+  const { workflows }: WorkflowsDocument = await read("workflows.json?kind=order");
+  const marked = workflows.filter(({ isIrreversible }) => isIrreversible).map(({ key }) => key);
+  assertEquals(marked.sort(), ["shipped", "shipped, refused", "shipping"]);
+  const reached = {
+    "retry": ["failing"],
+    "retry&version=2": unfinished,
+    "terminate": unfinished,
+    "pause": unfinished.filter((key) => key !== "paused"),
+    "wake": unfinished.filter((key) => key !== "paused"),
+    "resume": ["paused"],
+    "rerun": ["calls", "fork", "refused", "shipping, terminated"],
+    "cancel": ["failing", "paused", "waiting"],
+  };
+  for (const [action, expected] of Object.entries(reached)) {
+    const { count, keys, exempt }: Required<CountDocument> = await read(`count.json?kind=order&action=${action}`);
+    assertEquals(keys!.toSorted(), expected, action);
+    assertEquals(exempt!.reduce((rest, { count }) => rest - count, count), expected.length, action);
+  }
+  for (const action of ["cancel", "rerun"]) {
+    const { count, seenAt, keys } = await read(`count.json?kind=order&action=${action}`);
+    const { body } = await post({ action, kind: "order", filter: {}, count, seenAt, keys });
+    assertObjectMatch(body, { total: keys.length, changed: keys.length });
+    assertEquals(body.hint, undefined);
+  }
+});
+
 Deno.test("a bulk cancel spares a parent whose grandchild has shipped, and reaches a paused job that is admitted and gets messages", async () => {
   const shipped = new Set<string>();
   const Orders = workflow<number, void>("order");
@@ -187,13 +282,13 @@ Deno.test("a bulk cancel spares a parent whose grandchild has shipped, and reach
   await settle(entities.at(Mails, "1").start());
   await settle(entities.at(Mails, "1").pause());
   for (const key of ["ships", "fails"]) await settle(entities.at(Orders, key).start(0));
-  const { count, seenAt, healthy } = await read("count.json?kind=order&tag=depth=0&details=true");
+  const { count, seenAt, keys, healthy } = await read("count.json?kind=order&tag=depth=0&details=true");
   assertEquals({ count, healthy }, { count: 2, healthy: 2 });
   await sim.advance(100);
   shipped.add("ships++");
   await settle(entities.resumeQueue(Mails));
   await settle(entities.at(Mails, "1").send({ type: "heartbeat" } as never));
-  const { body } = await post({ action: "cancel", kind: "order", filter: { tag: "depth=0" }, count, seenAt });
+  const { body } = await post({ action: "cancel", kind: "order", filter: { tag: "depth=0" }, count, seenAt, keys });
   assertEquals({ changed: body.changed, keys: body.spared[0].keys }, { changed: 1, keys: ["ships"] });
   assertEquals((await post({ action: "cancel", kind: "mail", key: "1", seenAt })).body.changed, 1);
 });

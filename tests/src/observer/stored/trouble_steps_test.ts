@@ -36,6 +36,16 @@ Deno.test("troubles have a row for each step of a cause, whose filter selects as
   assertEquals(steps, [{ step: "charge", count: 3 }, { step: "notify", count: 2 }]);
 });
 
+Deno.test("failed lookups of twelve hosts are one row, whose errors still name each host", async () => {
+  const { groups } = await troubled(
+    [..."abcdefghijkl"].map((name) => ({ mail: `getaddrinfo ENOTFOUND ${name}.example` })),
+  );
+  assertEquals(groups.map(({ count, distinctErrors }) => ({ count, distinctErrors })), [{
+    count: 12,
+    distinctErrors: 12,
+  }]);
+});
+
 Deno.test("a cause with more than three steps is one row that names no step, and counts each workflow once", async () => {
   const { rows } = await troubled([{ a: "down", b: "down" }, { c: "down" }, { d: "down" }] as Record<string, string>[]);
   assertEquals(rows, ["3 undefined: down"]);

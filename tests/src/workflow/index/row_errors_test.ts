@@ -26,6 +26,16 @@ test("a row pairs its errors with its steps", () => {
   ]);
 });
 
+test("a row keeps each of its flags beside the others", () => {
+  const { isForked, isIrreversible, isCancelPending, hasCaller } = listed("", [
+    "forked",
+    "irreversible",
+    "cancelled",
+    "called",
+  ]);
+  assertEquals([isForked, isIrreversible, isCancelPending, hasCaller], [true, true, true, true]);
+});
+
 test("a row without steps keeps its errors, and keeps its cause from being split by step", () => {
   const { error, otherErrors, stepErrors } = listed("Down\u2028again\u2029Declined", []);
   assertEquals({ error, otherErrors, stepErrors }, {
