@@ -90,8 +90,9 @@ export const PREVIEW_CHECKS: readonly Check[] = [
 
       await enter(world, "workflows?kind=order&status=running&status=undoing&isFailing=true");
       await press(page, "Cancel all");
+      await page.getByText("2 left out (an irreversible step has begun)").waitFor();
       await press(page.getByRole("dialog"), "Cancel 1 workflow");
-      await page.getByText(/2 left alone \(its irreversible step "ship" has begun/).waitFor();
+      await page.getByText("Finished: 1 changed.").waitFor();
     },
   },
   {

@@ -21,6 +21,7 @@ import { INCIDENT_CHECKS } from "./checks_incident.ts";
 import { LOAD_CHECKS } from "./checks_load.ts";
 import { ON_CALL_CHECKS } from "./checks_on_call.ts";
 import { OPERATOR_CHECKS } from "./checks_operator.ts";
+import { OUTCOME_CHECKS } from "./checks_outcomes.ts";
 import { PAGE_CHECKS } from "./checks_page.ts";
 import { PREVIEW_CHECKS } from "./checks_previews.ts";
 import { PROXY_CHECKS } from "./checks_proxy.ts";
@@ -52,6 +53,7 @@ const CHROMIUM_CHECKS = [
   INCIDENT_CHECKS,
   BULK_CHECKS,
   PREVIEW_CHECKS,
+  OUTCOME_CHECKS,
   QUEUE_CHECKS,
   OPERATOR_CHECKS,
   ON_CALL_CHECKS,

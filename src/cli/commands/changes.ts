@@ -10,6 +10,7 @@ import { nameOf, UsageError } from "../errors.ts";
 import { readJson } from "../json_input.ts";
 import { PIPE_COLUMNS } from "../limits.ts";
 import { fieldLines } from "../output/table.ts";
+import { remedyText } from "../output/text.ts";
 import { valueLines } from "../output/values.ts";
 import type { Changed, CliTarget, KindAndKey } from "../targets/target.ts";
 import { waitForEnd } from "./wait.ts";
@@ -114,7 +115,7 @@ export async function change(
   if (outcome === "queued") done = `Queued the ${what} for ${name}`;
   const subject = outcome === "forked" ? "the fork" : "it";
   const how = HOLD_WORDINGS[outcome] ?? "held";
-  const report = held === undefined ? [done] : [`${done}, but ${subject} is ${how}: ${held.error}`, held.remedy];
+  const report = held === undefined ? [done] : [`${done}, but ${subject} is ${how}: ${held.error}`, remedyText(held)];
   if (isPaused) terminal.note(`${name} is paused, so no step or undo starts until "cinema resume".`);
   if (wording.note !== undefined) terminal.note(wording.note);
   if (outcome === "queued" && (type ?? "unknown") === "unknown") {

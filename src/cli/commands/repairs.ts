@@ -86,11 +86,16 @@ const RERUN: Repair = {
 
 const SKIP_RUNS_UNDO = "If the workflow is cancelled or fails, the undo of a skipped step runs too.";
 
+const REJECTION_UNDOES = "The step fails, which may undo the earlier steps. Check that it has had no effect.";
+
 const SKIP: Repair = {
   name: "skip",
   outcome: "skipped",
-  done: (target, args) => `Skipped the ${args.has("undo") ? "undo of the step" : "step"} of ${target}`,
-  summary: "Complete a held or failing step by hand",
+  done(target, args) {
+    if (args.has("reject")) return `Failed the step of ${target}`;
+    return `Skipped the ${args.has("undo") ? "undo of the step" : "step"} of ${target}`;
+  },
+  summary: "Complete or fail a held or failing step by hand",
   details: "Pause the workflow before you do the step's work by hand, or a retry may do that work too. " +
     `${SKIP_RUNS_UNDO} ${NEEDS}`,
   warning: SKIP_RUNS_UNDO,
@@ -98,16 +103,27 @@ const SKIP: Repair = {
     "step": { value: "name", help: 'The step, as "cinema show" names it' },
     "result": { value: "json", help: 'What the step returns, or "-" to read it from stdin' },
     "no-result": { help: "The step returns nothing" },
+    "reject": { value: "reason", help: "Fail the step with a Rejection, which may undo the earlier steps" },
     "undo": { help: "Skip the undo of the step instead" },
   },
-  examples: [`order 17 --step ship --result '"sent by hand"'`, "order --failing --step notify --no-result"],
+  examples: [
+    `order 17 --step ship --result '"sent by hand"'`,
+    `order 17 --step ship --reject "Never sent"`,
+    "order --failing --step notify --no-result",
+  ],
   async fields(args, context) {
     if (!args.has("step")) throw new UsageError("--step is missing: name the step to skip");
-    if (["result", "no-result", "undo"].filter((name) => args.has(name)).length !== 1) {
-      throw new UsageError("Give exactly one of --result, --no-result and --undo");
+    if (["result", "no-result", "reject", "undo"].filter((name) => args.has(name)).length !== 1) {
+      throw new UsageError("Give exactly one of --result, --no-result, --reject and --undo");
     }
     const result = args.has("result") ? await readJson(args.text("result")!, "result", context) : undefined;
-    return { step: args.text("step"), result, isVoid: args.has("no-result"), isUndo: args.has("undo") };
+    return {
+      step: args.text("step"),
+      result,
+      rejection: args.text("reject"),
+      isVoid: args.has("no-result"),
+      isUndo: args.has("undo"),
+    };
   },
 };
 
@@ -258,13 +274,14 @@ async function repairOne(repair: Repair, args: Arguments, context: CommandContex
 }
 
 async function repairMatching(repair: Repair, args: Arguments, context: CommandContext): Promise<void> {
-  const { name, warning } = repair;
+  const { name } = repair;
   // A key from a variable that is not set must not stand for the whole kind.
   if (!filtersOf(repair).some((filter) => args.has(filter))) {
     throw new UsageError(`<key> is missing: write cinema ${name} <kind> <key>, or give a filter such as --status`);
   }
   args.refuse(["wait", "id"], "with a filter");
   const request = { action: name, kind: args.kind, ...await repair.fields?.(args, context) };
+  const warning = args.has("reject") ? REJECTION_UNDOES : repair.warning;
   await repairAll(request, filterOf(args, filtersOf(repair)), warning, args, context);
 }
 

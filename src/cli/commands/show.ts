@@ -10,7 +10,7 @@ import type { Command, CommandContext } from "../command.ts";
 import { nameOf, noWorkflow } from "../errors.ts";
 import { CELL_CHARS, PAGE_ROWS, PIPE_COLUMNS, ROWS_DEFAULT } from "../limits.ts";
 import { type Column, fieldLines, Table } from "../output/table.ts";
-import { clip, durationText, label, tagsText, timeText } from "../output/text.ts";
+import { clip, durationText, label, remedyText, tagsText, timeText } from "../output/text.ts";
 import { valueLine, valueLines } from "../output/values.ts";
 import type { Extent, InspectedActor, KindAndKey, StoreReader } from "../targets/target.ts";
 import { statusText } from "./list.ts";
@@ -113,7 +113,7 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: KindAnd
     ["Cancellation", flow.isCancelPending && "pending: its steps are undone as soon as the hold ends"],
     ["Failed step", flow.failedStep],
     ["Error", flow.error?.split("\n")],
-    ["Remedy", flow.status === "held" && adviceFor(flow.error).remedy],
+    ["Remedy", flow.status === "held" && remedyText(adviceFor(flow.error))],
     ["Stack", flow.held?.stack?.split("\n").map((line) => line.trim())],
     ["Attempts", flow.tries !== undefined && `${flow.tries}`],
     ["Next attempt", timeText(flow.retryAt)],

@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { HoldAdvice } from "../../observer/stored/documents.ts";
 import stringWidth from "string-width";
 
 /** Characters that control a terminal, break a line or reorder it, and halves of surrogate pairs. */
@@ -69,4 +70,9 @@ export function sizeText(bytes: number): string {
 /** The tags of a workflow, as `--tag` takes them. */
 export function tagsText(tags: Readonly<Record<string, string>> = {}): string {
   return Object.entries(tags).map(([name, value]) => `${label(name)}=${label(value)}`).join(" ");
+}
+
+/** The remedy for a hold, with the options that it needs on the command line. */
+export function remedyText({ remedy, decision }: HoldAdvice): string {
+  return decision === "unknown-effect" ? `${remedy} To fail it, use "cinema skip" with --reject.` : remedy;
 }

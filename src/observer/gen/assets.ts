@@ -7077,6 +7077,7 @@ class RepairDialog {
       if (this.#counting !== counting) return;
       this.#counted = counted;
       const { count: matches, untagged = 0, distinctSteps = 0, distinctErrors = 0, exempt = [], sampled } = counted;
+      const decisions = counted.advice?.filter(({ decision }) => decision !== undefined) ?? [];
       const reached = exempt.reduce((rest, { count }) => rest - count, matches);
       this.#status.replaceChildren(
         ...problems,
@@ -7084,6 +7085,7 @@ class RepairDialog {
         untagged === 0 ? "" : \` Not included: \${plural(untagged, "workflow")} with no tags yet, such as queued ones.\`,
         sampled === undefined ? "" : box("p", "", \`Among the newest \${count(sampled)}:\`),
         ...exempt.map((one) => drawSpared(\`\${kind}\`, one, "left out")),
+        ...decisions.map((one) => box("p", "reason warn", \`For \${count(one.count)} of them: \${one.remedy}\`)),
         drawStepCounts(counted, (step) => this.#narrowButton(filter, "step", step, distinctSteps)),
         drawErrorCounts(counted, ({ errorId }) => this.#narrowButton(filter, "errorId", errorId, distinctErrors)),
       );
@@ -7302,6 +7304,13 @@ const WORKFLOW_REPAIRS = {
     effect: "The step counts as done, with the result that you enter.",
     isFinal: true,
   },
+  fail: {
+    verb: "Fail step",
+    effect: "The step fails as if it had thrown a Rejection. Unless the code catches that, the earlier steps are undone.",
+    warning: "Check that the step has had no effect, and that no late attempt can still have one. Otherwise, an order " +
+      "may be both shipped and refunded.",
+    isFinal: true,
+  },
   skipUndo: {
     verb: "Skip undo",
     effect: "The undo counts as done, and is not tried again.",
@@ -7351,7 +7360,10 @@ const WORKFLOW_REPAIRS = {
 };
 
 /** @type {Record<string, string>} */
-const VERBS_FOR_MANY = { skip: "Skip a step of", skipUndo: "Skip an undo of" };
+const VERBS_FOR_MANY = { skip: "Skip a step of", fail: "Fail a step of", skipUndo: "Skip an undo of" };
+
+/** The requests of the repairs that are a kind of skip. @type {Record<string, object>} */
+const SKIPS = { skip: { action: "skip" }, fail: { action: "skip" }, skipUndo: { action: "skip", isUndo: true } };
 
 /** What these repairs do instead if the deployed code cannot replay a workflow. @type {Record<string, string>} */
 const WITHOUT_MATCHING_CODE = {
@@ -7393,7 +7405,7 @@ function workflowButton(action, target, options = {}) {
   const { key, seenAt } = "key" in target ? target : {};
   const which = "key" in target ? { subject: \`\${kind}/\${key}\` } : { subject: target.subject, filter: target.filter };
   const verb = (key === undefined ? VERBS_FOR_MANY[action] : undefined) ?? repair.verb;
-  const subject = action.startsWith("skip") && key !== undefined ? \`of \${which.subject}\` : which.subject;
+  const subject = action in SKIPS && key !== undefined ? \`of \${which.subject}\` : which.subject;
   /** @param {Record<string, unknown>} body */
   const done = ({ to }) => {
     if (typeof to === "string") location.hash = addressOf("workflow", { kind, key: to });
@@ -7404,13 +7416,14 @@ function workflowButton(action, target, options = {}) {
       ...repair,
       ...which,
       ...warning !== undefined && { warning },
+      ...action === "retry" && advice?.decision && { warning: advice.remedy },
       ...advice?.needsOtherCode && textsWithoutMatchingCode(action, key === undefined, advice),
       verb,
       subject,
       done,
       narrowed,
       ...alternative && { alternative },
-      body: { ...action === "skipUndo" ? { action: "skip", isUndo: true } : { action }, kind, key, seenAt },
+      body: { action, ...SKIPS[action], kind, key, seenAt },
       fields: [...notes, ...fieldsOf(action, key, options)],
     });
   return actionButton(
@@ -7446,16 +7459,18 @@ function isHeldByCode({ status, entries }) {
  * A button that skips a step or its undo. Its dialog has the caveats that the known facts do not rule out.
  * @param {"skip" | "skipUndo"} action
  * @param {Workflows} target
- * @param {Partial<Pick<WorkflowDocument, "status" | "isPaused" | "step">>} workflow
+ * @param {Partial<Pick<WorkflowDocument, "status" | "isPaused" | "step" | "advice">>} workflow
  * @param {ShownHistoryEntry} [entry]
  */
-function skipButton(action, target, { status, isPaused, step }, entry) {
+function skipButton(action, target, { status, isPaused, step, advice }, entry) {
+  const isInDoubt = advice?.decision === "unknown-effect";
   const mayBeUndone = action === "skip" && entry?.hasUndo !== false;
   const isUndoing = status === "undoing";
   const isChild = action === "skip" && entry?.kind === "call";
-  const isByHand = !isChild && !(mayBeUndone && isUndoing);
+  const isByHand = !isInDoubt && !isChild && !(mayBeUndone && isUndoing);
   // The most serious caveat comes first.
   const [warning, ...others] = [
+    isInDoubt && "Check that the step has taken effect. The steps before it are then never undone.",
     mayBeUndone && isUndoing && SKIP_RUNS_UNDO,
     action === "skipUndo" && "Unless you reverse the step by hand, its effect may stay while the other undos run.",
     isChild && "Skipping does not stop the child workflow, which may still do the work.",
@@ -7541,6 +7556,11 @@ function fieldsOf(action, key, { step = "", needsStep }) {
       ];
     case "skipUndo":
       return [field("Step", { name: "step", value: step, required: "" })];
+    case "fail":
+      return [
+        field("Step", { name: "step", value: step, required: "" }),
+        field("Reason", { name: "rejection", required: "", ...step !== "" && { autofocus: "" } }),
+      ];
     case "skip":
       return [
         field("Step", { name: "step", value: step, required: "" }),
@@ -8171,7 +8191,7 @@ function drawGroup(group, known, undone) {
       others,
       origin,
     ),
-    advice?.needsOtherCode ? box("div", "why", errors, box("p", "soft", advice.remedy)) : errors,
+    advice?.needsOtherCode || advice?.decision ? box("div", "why", errors, box("p", "soft", advice.remedy)) : errors,
     box(
       "div",
       "actions",
@@ -9293,7 +9313,7 @@ function drawPages(first, end, total) {
  */
 const STATUS_CHOICES = {
   all: { filter: "", actions: ["retry", "pause", "resume", "cancel"] },
-  held: { filter: "status=held", actions: ["retry", "skip", "skipUndo", "pause", "cancel", "terminate"] },
+  held: { filter: "status=held", actions: ["retry", "skip", "fail", "skipUndo", "pause", "cancel", "terminate"] },
   running: { filter: "status=running", actions: ["retry", "skip", "pause", "resume", "cancel"] },
   undoing: { filter: "status=undoing", actions: ["retry", "skip", "skipUndo", "terminate"] },
   done: { filter: "status=done", actions: ["fork", "delete"] },
@@ -9391,6 +9411,7 @@ function drawList(list, { kind, query, filter, isNarrowed, choices }, known) {
       ? skipButton(action, target, { ...chosen?.name === "undoing" && { status: "undoing" }, step })
       : workflowButton(action, target, {
         advice,
+        step: action === "fail" ? step : undefined,
         notes: [action === "pause" && hasQueue && box("p", "", PAUSE_KEEPS_SLOT)],
       })
   );
@@ -9416,11 +9437,13 @@ function drawList(list, { kind, query, filter, isNarrowed, choices }, known) {
 }
 
 /**
- * False if the list is complete, and the repair applies to none of its workflows.
+ * False if the list is complete, and the repair applies to none of its workflows. Failing a step is offered only if a
+ * listed workflow needs it.
  * @param {string} action
  * @param {WorkflowsDocument} list
  */
 function mayApply(action, { workflows, next }) {
+  if (action === "fail") return workflows.some(({ advice }) => advice?.decision === "unknown-effect");
   if (next !== undefined) return true;
   if (action === "cancel") return workflows.some(({ isIrreversible }) => !isIrreversible);
   return !action.startsWith("skip") || workflows.some(({ status, steps }) => status !== "held" || steps);
@@ -9646,6 +9669,7 @@ function drawReason(workflow, { at, control }) {
   const mayBeUndo = entry === undefined
     ? status === "undoing"
     : entry.status === "undoing" || entry.status === "held" && entry.hasUndo !== false;
+  const isInDoubt = advice?.decision === "unknown-effect";
   const what = \`\${entry?.status === "undoing" ? "The undo of the step" : "The step"} "\${step}"\`;
   /** @type {(tone: string, title: string, ...parts: Part[]) => HTMLElement} */
   const reason = (tone, title, ...parts) =>
@@ -9655,11 +9679,12 @@ function drawReason(workflow, { at, control }) {
     "actions",
     workflowButton("retry", workflow, {
       advice,
-      isPrimary: status === "held" && !advice?.needsOtherCode,
+      isPrimary: status === "held" && !advice?.needsOtherCode && !isInDoubt,
       notes: [isPaused && box("p", "", "No step or undo starts until you resume the workflow.")],
     }),
     (entry !== undefined || isFailing) && entry?.status !== "undoing" &&
       skipButton("skip", workflow, workflow, entry),
+    isInDoubt && workflowButton("fail", workflow, { step }),
     mayBeUndo && skipButton("skipUndo", workflow, workflow, entry),
   );
   // In the dialog of a skip, this advice would come after the work was done.
@@ -9670,6 +9695,12 @@ function drawReason(workflow, { at, control }) {
   if (advice?.needsOtherCode) {
     const title = "Held: the workflow needs other code than is deployed.";
     return reason("bad", title, errorBlock(held ?? { error }), box("p", "", advice.remedy), repairs);
+  }
+  if (advice?.decision !== undefined) {
+    const title = isInDoubt
+      ? \`Held: the step "\${step}" may or may not have taken effect.\`
+      : \`Held: a retry of the step "\${step}" has sent an actor identical messages.\`;
+    return reason("bad", title, errorBlock({ error }), box("p", "", advice.remedy), repairs);
   }
   if (status === "held") {
     const title = entry === undefined ? "Held: the workflow's code cannot continue." : \`Held at the step "\${step}".\`;

@@ -4,7 +4,13 @@
  */
 
 import { systemClock } from "../../../mod.ts";
-import { sharedCauseOf, WHEN_CAUGHT_UP, type WorkflowRef, type WorkflowStatus } from "../../entities/spi.ts";
+import {
+  holdCauseOf,
+  sharedCauseOf,
+  WHEN_CAUGHT_UP,
+  type WorkflowRef,
+  type WorkflowStatus,
+} from "../../entities/spi.ts";
 import { type Clock, ignore, keepStart, sleep } from "../../actor/spi.ts";
 import { ERROR_CHARS_MAX, REPAIR_ERRORS_MAX, SURVEY_TIMEOUT_MS } from "../limits.ts";
 import type { HoldAdvice, RemainingHold, RepairProgress } from "./documents.ts";
@@ -24,8 +30,20 @@ const QUEUE_PAUSES = 2;
 
 const LAST_RESORT = "To end the workflow without its undos, terminate it.";
 
+/** The remedies for the holds that only an operator's decision ends. */
+const DECISIONS: Readonly<Record<NonNullable<HoldAdvice["decision"]>, string>> = {
+  "unknown-effect":
+    "Check in the other system whether the step has taken effect. If it has, skip it with its result. " +
+    "If it has not, and cannot any more, fail it, which may undo the earlier steps. A retry makes one more attempt, " +
+    "with the same idempotency key.",
+  "identical-calls": "If each attempt of the step repeats all its calls, retry, and the step continues. If it skips " +
+    "work that is done, a retry loses changes: correct the actor by hand, and skip the step or its undo.",
+};
+
 /** The remedy for a workflow that is held with this error. */
 export function adviceFor(error = ""): HoldAdvice {
+  const decision = holdCauseOf(error);
+  if (decision !== undefined) return { needsOtherCode: false, decision, remedy: DECISIONS[decision] };
   if (MISMATCH.test(error)) {
     const remedy = "The deployed code does not match the workflow's history, so a retry cannot help, and a cancel " +
       "may undo nothing. Deploy the code that the workflow started with. If you cannot, terminate the workflow, " +

@@ -701,6 +701,7 @@ Deno.test("filters match exactly, and an empty result hints at a stray space or 
     "count.json?kind=order&since=1h&until=2h": /"count":0.*ends before it begins/,
     "keys.json?kind=order&prefix=1%20": /prefix .* ends with/,
     "keys.json?prefix=%201": /prefix .* begins with/,
+    "keys.json?prefix=Order/1": /"keys":\[\].*case-sensitive/,
     "schedules.json?prefix=a%20": /prefix .* ends with/,
     "workflow.json?kind=order&key=1%20": /has not started.* key .* ends with/,
     "workflow.json?kind=order%20&key=1": /kind .* ends with/,

@@ -32,6 +32,13 @@ const WORKFLOW_REPAIRS = {
     effect: "The step counts as done, with the result that you enter.",
     isFinal: true,
   },
+  fail: {
+    verb: "Fail step",
+    effect: "The step fails as if it had thrown a Rejection. Unless the code catches that, the earlier steps are undone.",
+    warning: "Check that the step has had no effect, and that no late attempt can still have one. Otherwise, an order " +
+      "may be both shipped and refunded.",
+    isFinal: true,
+  },
   skipUndo: {
     verb: "Skip undo",
     effect: "The undo counts as done, and is not tried again.",
@@ -81,7 +88,10 @@ const WORKFLOW_REPAIRS = {
 };
 
 /** @type {Record<string, string>} */
-const VERBS_FOR_MANY = { skip: "Skip a step of", skipUndo: "Skip an undo of" };
+const VERBS_FOR_MANY = { skip: "Skip a step of", fail: "Fail a step of", skipUndo: "Skip an undo of" };
+
+/** The requests of the repairs that are a kind of skip. @type {Record<string, object>} */
+const SKIPS = { skip: { action: "skip" }, fail: { action: "skip" }, skipUndo: { action: "skip", isUndo: true } };
 
 /** What these repairs do instead if the deployed code cannot replay a workflow. @type {Record<string, string>} */
 const WITHOUT_MATCHING_CODE = {
@@ -123,7 +133,7 @@ export function workflowButton(action, target, options = {}) {
   const { key, seenAt } = "key" in target ? target : {};
   const which = "key" in target ? { subject: `${kind}/${key}` } : { subject: target.subject, filter: target.filter };
   const verb = (key === undefined ? VERBS_FOR_MANY[action] : undefined) ?? repair.verb;
-  const subject = action.startsWith("skip") && key !== undefined ? `of ${which.subject}` : which.subject;
+  const subject = action in SKIPS && key !== undefined ? `of ${which.subject}` : which.subject;
   /** @param {Record<string, unknown>} body */
   const done = ({ to }) => {
     if (typeof to === "string") location.hash = addressOf("workflow", { kind, key: to });
@@ -134,13 +144,14 @@ export function workflowButton(action, target, options = {}) {
       ...repair,
       ...which,
       ...warning !== undefined && { warning },
+      ...action === "retry" && advice?.decision && { warning: advice.remedy },
       ...advice?.needsOtherCode && textsWithoutMatchingCode(action, key === undefined, advice),
       verb,
       subject,
       done,
       narrowed,
       ...alternative && { alternative },
-      body: { ...action === "skipUndo" ? { action: "skip", isUndo: true } : { action }, kind, key, seenAt },
+      body: { action, ...SKIPS[action], kind, key, seenAt },
       fields: [...notes, ...fieldsOf(action, key, options)],
     });
   return actionButton(
@@ -176,16 +187,18 @@ export function isHeldByCode({ status, entries }) {
  * A button that skips a step or its undo. Its dialog has the caveats that the known facts do not rule out.
  * @param {"skip" | "skipUndo"} action
  * @param {Workflows} target
- * @param {Partial<Pick<WorkflowDocument, "status" | "isPaused" | "step">>} workflow
+ * @param {Partial<Pick<WorkflowDocument, "status" | "isPaused" | "step" | "advice">>} workflow
  * @param {ShownHistoryEntry} [entry]
  */
-export function skipButton(action, target, { status, isPaused, step }, entry) {
+export function skipButton(action, target, { status, isPaused, step, advice }, entry) {
+  const isInDoubt = advice?.decision === "unknown-effect";
   const mayBeUndone = action === "skip" && entry?.hasUndo !== false;
   const isUndoing = status === "undoing";
   const isChild = action === "skip" && entry?.kind === "call";
-  const isByHand = !isChild && !(mayBeUndone && isUndoing);
+  const isByHand = !isInDoubt && !isChild && !(mayBeUndone && isUndoing);
   // The most serious caveat comes first.
   const [warning, ...others] = [
+    isInDoubt && "Check that the step has taken effect. The steps before it are then never undone.",
     mayBeUndone && isUndoing && SKIP_RUNS_UNDO,
     action === "skipUndo" && "Unless you reverse the step by hand, its effect may stay while the other undos run.",
     isChild && "Skipping does not stop the child workflow, which may still do the work.",
@@ -271,6 +284,11 @@ function fieldsOf(action, key, { step = "", needsStep }) {
       ];
     case "skipUndo":
       return [field("Step", { name: "step", value: step, required: "" })];
+    case "fail":
+      return [
+        field("Step", { name: "step", value: step, required: "" }),
+        field("Reason", { name: "rejection", required: "", ...step !== "" && { autofocus: "" } }),
+      ];
     case "skip":
       return [
         field("Step", { name: "step", value: step, required: "" }),

@@ -164,6 +164,7 @@ function drawReason(workflow, { at, control }) {
   const mayBeUndo = entry === undefined
     ? status === "undoing"
     : entry.status === "undoing" || entry.status === "held" && entry.hasUndo !== false;
+  const isInDoubt = advice?.decision === "unknown-effect";
   const what = `${entry?.status === "undoing" ? "The undo of the step" : "The step"} "${step}"`;
   /** @type {(tone: string, title: string, ...parts: Part[]) => HTMLElement} */
   const reason = (tone, title, ...parts) =>
@@ -173,11 +174,12 @@ function drawReason(workflow, { at, control }) {
     "actions",
     workflowButton("retry", workflow, {
       advice,
-      isPrimary: status === "held" && !advice?.needsOtherCode,
+      isPrimary: status === "held" && !advice?.needsOtherCode && !isInDoubt,
       notes: [isPaused && box("p", "", "No step or undo starts until you resume the workflow.")],
     }),
     (entry !== undefined || isFailing) && entry?.status !== "undoing" &&
       skipButton("skip", workflow, workflow, entry),
+    isInDoubt && workflowButton("fail", workflow, { step }),
     mayBeUndo && skipButton("skipUndo", workflow, workflow, entry),
   );
   // In the dialog of a skip, this advice would come after the work was done.
@@ -188,6 +190,12 @@ function drawReason(workflow, { at, control }) {
   if (advice?.needsOtherCode) {
     const title = "Held: the workflow needs other code than is deployed.";
     return reason("bad", title, errorBlock(held ?? { error }), box("p", "", advice.remedy), repairs);
+  }
+  if (advice?.decision !== undefined) {
+    const title = isInDoubt
+      ? `Held: the step "${step}" may or may not have taken effect.`
+      : `Held: a retry of the step "${step}" has sent an actor identical messages.`;
+    return reason("bad", title, errorBlock({ error }), box("p", "", advice.remedy), repairs);
   }
   if (status === "held") {
     const title = entry === undefined ? "Held: the workflow's code cannot continue." : `Held at the step "${step}".`;

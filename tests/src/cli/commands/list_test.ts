@@ -23,6 +23,7 @@ Deno.test("`cinema list` finds an actor that has only timers by its key, and `sh
   hostAlarms(shop.entities as Entities);
   await shop.entities.at(Alarms, "hall").send({ type: "arm", count: 60 });
   assertMatch(await ok(shop.cinema("list alarm --prefix hall")), /^hall/m);
+  assertMatch((await shop.cinema("list alarm --prefix Hall")).err, /case-sensitive/);
   assertMatch((await shop.cinema("show alarm hall")).err, /Only 50 pending deliveries are shown/);
   assertEquals((await shop.cinema("show alarm hall --limit 60")).err, "");
 });

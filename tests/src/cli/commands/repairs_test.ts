@@ -335,6 +335,27 @@ Deno.test("send says that the workflow is then held, and list and show say that 
   assertMatch(await described(), /held .*\(cancellation pending\)[^]*Cancellation +pending: /);
 });
 
+Deno.test("a step whose effect is unknown is shown with its remedy, and skip --reject fails it", async () => {
+  await using shop = await openShop();
+  const { cinema } = shop;
+  const entities = shop.entities as Entities;
+  const Sales = workflow("sale", async (_: void, { step }) => {
+    await step("charge", () => {}, { undo() {} });
+    await step("ship", () => Promise.reject(new Error("504")), { irreversible: true, tries: 1 });
+  });
+  entities.host(Sales);
+  for (const key of "123") await entities.at(Sales, key).start();
+  await until(async () => await entities.count(Sales, { status: "held" }) === 3);
+  assertMatch(await ok(cinema("show sale 1")), /Remedy +Check in the other system.* with --reject/);
+  await fails(cinema("cancel sale 1"), /has had no effect, fail it with "cinema skip" and --reject/);
+  await fails(cinema("retry sale --status held"), /For 3 of them: Check in the other system/, 2);
+  await fails(cinema("skip sale 1 --step ship --reject Lost --no-result"), /exactly one of/, 2);
+  assertEquals(await ok(cinema("skip sale 1 --step ship --reject Lost")), 'Failed the step of "sale/1"\n');
+  const { out, err } = await cinema("skip sale --status held --step ship --reject Lost --yes");
+  assertMatch(err + out, /Check that it has had no effect[^]*2 changed, 0 unchanged/);
+  await until(async () => await ok(cinema("list sale --status undone --error Lost --count")) === "3\n");
+});
+
 Deno.test("with --yes, a repair changes no more workflows than it has announced", async () => {
   await using shop = await openShop();
   await startOrders(shop, "wait", "running", ["1", "2"]);

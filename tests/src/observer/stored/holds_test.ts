@@ -1,14 +1,15 @@
 // The answer to a repair of a workflow that another node runs.
 
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch, assertObjectMatch } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { observer } from "../../../../src/observer/mod.ts";
-import type { WorkflowsDocument } from "../../../../src/observer/stored/documents.ts";
+import type { CountDocument, WorkflowsDocument } from "../../../../src/observer/stored/documents.ts";
 import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
-import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 import { client, TOKEN } from "../client.ts";
+import { service } from "./two_replicas.ts";
 
 Deno.test("a bulk retry counts the workflows that another node holds again, and none once they match", async () => {
   using _log = recordLog();
@@ -53,4 +54,62 @@ Deno.test("a bulk retry counts the workflows that another node holds again, and 
   firstStep = "pack";
   assertEquals(await retryHeld(), [2, undefined, undefined]);
   assertEquals((await read("workflow.json?kind=parcel&key=1")).isCancelPending, undefined);
+});
+
+Deno.test("a skip with a rejection fails a step whose effect is unknown, and takes no result beside it", async () => {
+  const refunded: string[] = [];
+  const Orders = workflow("order", async (_: void, { key, step }) => {
+    await step("charge", () => {}, { undo: () => void refunded.push(key) });
+    await step("ship", () => Promise.reject(new Error("504")), { irreversible: true, tries: 1 });
+  });
+  const { read, post, settle, entities } = await service((worker) => worker.host(Orders));
+  for (const key of ["lost", "shipped"]) await settle(entities.at(Orders, key).start());
+  assertEquals((await read("troubles.json")).groups[0].advice.decision, "unknown-effect");
+  const skip = { action: "skip", kind: "order", key: "lost", step: "ship", rejection: "Never sent" };
+  for (const fields of [{ result: 1 }, { isVoid: true }, { isUndo: true }, { rejection: " " }]) {
+    assertMatch((await post({ ...skip, ...fields })).text, /"error":.*\\"rejection/, JSON.stringify(fields));
+  }
+  assertEquals((await post(skip)).body.statuses, { undone: 1 });
+  assertEquals((await post({ ...skip, key: "shipped", rejection: undefined, result: 1 })).body.statuses, { done: 1 });
+  assertEquals(refunded, ["lost"]);
+});
+
+Deno.test("a retry confirms a step's identical calls only if its preview has shown that hold", async () => {
+  class Card extends DurableMethodActor<{ points: number }> {
+    add(): void {
+      this.state.points++;
+    }
+  }
+  const Cards = entity<Card>("card");
+  const Orders = workflow("order", (_: void, { step }) =>
+    step("points", async ({ at, attempt }) => {
+      for (const _ of [1, 2]) await at(Cards, "ada").send({ type: "add" });
+      if (attempt === 1) throw new Error("503");
+    }, { backoff: () => 5_000 }));
+  const { sim, read, post, settle, entities } = await service((worker) => {
+    worker.host(Cards, () => new Card({ points: 0 }));
+    worker.host(Orders);
+  });
+  await settle(entities.at(Orders, "1").start());
+  const preview = () => read("count.json?kind=order&action=retry");
+  const retry = async ({ count, seenAt, keys }: CountDocument) =>
+    (await post({ action: "retry", kind: "order", filter: {}, count, seenAt, keys })).body;
+  const whileFailing = await preview();
+  await sim.advance(10_000);
+  assertEquals((await retry(whileFailing)).spared[0].reason, "it has changed since the preview");
+  const whileHeld = await preview();
+  assertObjectMatch(whileHeld.advice[0], { decision: "identical-calls", count: 1 });
+  assertEquals((await retry(whileHeld)).statuses, { done: 1 });
+});
+
+Deno.test("the answer to a message says that the workflow is then held", async () => {
+  const Orders = workflow<void, void, { type: "paid" }>("order", async (_, { receive }) => {
+    await receive("paid");
+    throw new TypeError("A bug");
+  });
+  const { post, settle, entities } = await service((worker) => worker.host(Orders));
+  await settle(entities.at(Orders, "1").start());
+  const { body } = await post({ action: "send", kind: "order", key: "1", message: { type: "paid" } });
+  assertEquals(body.held, 1);
+  assertMatch(body.holds[0].error, /A bug/);
 });

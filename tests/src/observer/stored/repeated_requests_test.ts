@@ -115,6 +115,9 @@ for (const where of ["another replica", "the same process"] as const) {
     await shop.postTwice({ action: "wake", ...nap });
     assertEquals((await sim.run(entities.at(Naps, "0").status())).waits, "sleep#2");
     for (const action of ["pause", "resume", "cancel"]) await shop.postTwice({ action, ...nap });
+    await sim.run(entities.schedule(Naps, "daily").set({ cron: "0 7 * * *", input: null }));
+    const backfill = { action: "backfill", kind: "nap", schedule: "daily", from: "1970-01-01", to: "1970-01-01" };
+    assertEquals((await shop.postTwice(backfill)).newKeys.length, 1);
     await shop.postTwice({ action: "pause-queue", kind: "nap" });
     await shop.postTwice({ action: "limit-queue", kind: "nap", limits: { concurrency: 2 } });
     await shop.postTwice({ action: "resume-queue", kind: "nap" });
