@@ -69,7 +69,8 @@ export async function workflowView(query, known) {
  */
 function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent, waits, advice } = workflow;
-  const send = known.admin && !hasEnded(status) && status !== "undoing" && sendButton({ kind, key });
+  const send = known.admin && !hasEnded(status) && status !== "undoing" && !workflow.isCancelPending &&
+    sendButton({ kind, key });
   const rerun = known.admin && status === "undone" && !hasPassedIrreversible(workflow) &&
     rerunButton(workflow, known, { step: failedLastStep(workflow) });
   if (!known.control) return [send || rerun || readOnlyNote(known)];
@@ -89,7 +90,7 @@ function actionsOf(workflow, known) {
 }
 
 function drawPendingCancel() {
-  const effect = "The workflow was cancelled or has timed out. Its completed steps are undone as soon as the hold " +
+  const effect = "The workflow was cancelled or has timed out. Its remaining undos run as soon as the hold " +
     "ends, whether by a repair, a deployment or a rollback. To end it without those undos, terminate it.";
   return keyed("cancel", box("section", "reason warn", html("h3", {}, "A cancellation is pending."), box("p", "", effect)));
 }

@@ -2,8 +2,9 @@
 
 import { assertEquals } from "@std/assert";
 import { groupsOf } from "../../../../src/observer/stored/trouble_groups.ts";
-import { errorIdOf, findErrors } from "../../../../src/workflow/index/error_search.ts";
+import { errorIdOf, findErrors, sharedCauseOf } from "../../../../src/workflow/index/error_search.ts";
 import { toListedWorkflow } from "../../../../src/workflow/index/list.ts";
+import { identicalCallsText } from "../../../../src/workflow/steps/hold_causes.ts";
 import { test } from "../../../support/pure.ts";
 
 function listed(text: string, tags: readonly string[]) {
@@ -34,6 +35,11 @@ test("a row keeps each of its flags beside the others", () => {
     "called",
   ]);
   assertEquals([isForked, isIrreversible, isCancelPending, hasCaller], [true, true, true, true]);
+});
+
+test("holds for identical calls have one cause, whichever actor got the calls", () => {
+  const [ada, bob] = ["card/ada", "card/bob"].map((id) => sharedCauseOf(identicalCallsText("points", "add", id)));
+  assertEquals(ada, bob);
 });
 
 test("a row without steps keeps its errors, and keeps its cause from being split by step", () => {
