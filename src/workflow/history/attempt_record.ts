@@ -70,7 +70,7 @@ export function stepOfKey(key: string): string {
   return key.slice(key.indexOf(" ") + 1);
 }
 
-/** What an operator's `retry()` adds to a record, so that the holds of `steps/hold_causes.ts` end. */
+/** What an operator's `retry()` adds to a record, so that the holds of `history/hold_causes.ts` end. */
 export function consentTo({ ambiguity, failures }: AttemptRecord, isIrreversible: boolean): AttemptRecord {
   return {
     ...ambiguity !== undefined && { repeatsCalls: true },

@@ -8,7 +8,7 @@ import { ask, Rejection } from "@cinema/cinema";
 import type { Entities, ListedWorkflow } from "@cinema/cinema/durable";
 import { ignore } from "../../../../src/base/waiting/ignore.ts";
 import { causesOf } from "../../../../src/durable/repair/causes.ts";
-import { holdCauseOf } from "../../../../src/workflow/steps/hold_causes.ts";
+import { holdCauseOf } from "../../../../src/workflow/history/hold_causes.ts";
 import { parkAll } from "../../../support/parking.ts";
 import type { Checker, Plan } from "../runner/checker.ts";
 import type { History } from "../runner/history.ts";

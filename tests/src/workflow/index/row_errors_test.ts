@@ -4,7 +4,7 @@ import { assertEquals } from "@std/assert";
 import { groupsOf } from "../../../../src/observer/stored/trouble_groups.ts";
 import { errorIdOf, findErrors, sharedCauseOf } from "../../../../src/workflow/index/error_search.ts";
 import { toListedWorkflow } from "../../../../src/workflow/index/list.ts";
-import { identicalCallsText } from "../../../../src/workflow/steps/hold_causes.ts";
+import { identicalCallsText } from "../../../../src/workflow/history/hold_causes.ts";
 import { test } from "../../../support/pure.ts";
 
 function listed(text: string, tags: readonly string[]) {
