@@ -172,6 +172,10 @@ test("a child's step is held if an irreversible caller could undo a step, and fa
     parent: afterCharge(shipByChild),
     grandparent: afterCharge((_, { call }) => call(Jobs, "middle", "forward", IRREVERSIBLE)),
     "running sibling": (shop, ctx) => Promise.all([ctx.call(Jobs, "payment", "pay"), shipByChild(shop, ctx)]),
+    "rejected irreversible step": afterCharge(
+      (_, { step }) => step("pack", () => Promise.reject(new Rejection("No")), IRREVERSIBLE).catch(String),
+      shipByChild,
+    ),
     "joining caller": afterCharge(
       (_, { start }) => start(Jobs, "shipper", "ship"),
       (_, { sleep }) => sleep(100),
