@@ -6912,7 +6912,8 @@ function drawErrorCounts({ errors = [], distinctErrors = 0, cause }, choose) {
     box("div", "error-count", box("strong", "", \`\${count(one.count)} ×\`), errorLines(one.error), choose(one))
   );
   const rest = distinctErrors - shown.length;
-  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", \`and \${plural(rest, cause === undefined ? "other error" : "similar error")}\`));
+  const noun = cause === undefined ? "other error" : "similar error";
+  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", \`and \${plural(rest, noun)}\`));
 }
 
 /**
@@ -7186,7 +7187,8 @@ class RepairDialog {
   /** How many of several workflows were handled. @param {RepairProgress | undefined} progress */
   #shareOf(progress) {
     if (this.#counted === undefined) return "";
-    const { changed = 0, unchanged = 0, failed = 0, total = this.#counted.keys?.length ?? this.#counted.count } = progress ?? {};
+    const confirmed = this.#counted.keys?.length ?? this.#counted.count;
+    const { changed = 0, unchanged = 0, failed = 0, total = confirmed } = progress ?? {};
     return \`, \${count(changed + unchanged + failed)} of \${count(total)}\`;
   }
 
@@ -7251,7 +7253,8 @@ class RepairDialog {
  */
 function drawSpared(kind, { reason, count: total, keys }, how) {
   const links = keys.flatMap((key, at) => [at === 0 ? ": " : ", ", linkTo("workflow", { kind, key }, key)]);
-  return box("p", "", \`\${count(total)} \${how} (\${reason})\`, ...links, keys.length > 0 && total > keys.length && ", …");
+  const isCut = keys.length > 0 && total > keys.length;
+  return box("p", "", \`\${count(total)} \${how} (\${reason})\`, ...links, isCut && ", …");
 }
 
 /** How a repair has ended, for the title of its dialog. @param {RepairProgress | undefined} progress */
@@ -7306,9 +7309,10 @@ const WORKFLOW_REPAIRS = {
   },
   fail: {
     verb: "Fail step",
-    effect: "The step fails as if it had thrown a Rejection. Unless the code catches that, the earlier steps are undone.",
-    warning: "Check that the step has had no effect, and that no late attempt can still have one. Otherwise, an order " +
-      "may be both shipped and refunded.",
+    effect: "The step fails as if it had thrown a Rejection. Unless the code catches that, the earlier steps are " +
+      "undone.",
+    warning: "Check that the step has had no effect, and that no late attempt can still have one. Otherwise, an " +
+      "order may be both shipped and refunded.",
     isFinal: true,
   },
   skipUndo: {
@@ -8112,7 +8116,8 @@ function drawCaveats({ source, count: total, irreversible, cancelPending }) {
   const limit = source === "failed"
     ? "cannot be rerun: an irreversible step has succeeded"
     : "cannot be cancelled: an irreversible step has begun";
-  return [caveat(irreversible, limit), caveat(cancelPending, "will be undone after the hold: a cancellation is pending")];
+  const pending = "will be undone after the hold: a cancellation is pending";
+  return [caveat(irreversible, limit), caveat(cancelPending, pending)];
 }
 
 /** These cannot be opened or repaired. @param {TroubleGroup} group */
@@ -9500,9 +9505,7 @@ function stepLink(step) {
   return html("a", { class: "tag", dir: "auto", href: addressWith({ step, after: undefined }) }, step);
 }
 
-/**
- * @param {Pick<WorkflowRow, "status" | "isFailing" | "isPaused" | "isIrreversible" | "isCancelPending" | "waits">} workflow
- */
+/** @param {Omit<WorkflowRow, "startedAt">} workflow */
 function statusBadges({ status, isFailing, isPaused, isIrreversible, isCancelPending, waits }) {
   const marks = [
     ...isCancelPending ? ["cancellation pending"] : [],
@@ -9597,7 +9600,8 @@ function actionsOf(workflow, known) {
 function drawPendingCancel() {
   const effect = "The workflow was cancelled or has timed out. Its remaining undos run as soon as the hold " +
     "ends, whether by a repair, a deployment or a rollback. To end it without those undos, terminate it.";
-  return keyed("cancel", box("section", "reason warn", html("h3", {}, "A cancellation is pending."), box("p", "", effect)));
+  const title = html("h3", {}, "A cancellation is pending.");
+  return keyed("cancel", box("section", "reason warn", title, box("p", "", effect)));
 }
 
 /** Whether an irreversible step has succeeded, and not only begun. @param {WorkflowDocument} workflow */

@@ -21,7 +21,8 @@ export function drawErrorCounts({ errors = [], distinctErrors = 0, cause }, choo
     box("div", "error-count", box("strong", "", `${count(one.count)} ×`), errorLines(one.error), choose(one))
   );
   const rest = distinctErrors - shown.length;
-  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", `and ${plural(rest, cause === undefined ? "other error" : "similar error")}`));
+  const noun = cause === undefined ? "other error" : "similar error";
+  return box("div", "error-counts", ...rows, rest > 0 && box("p", "soft", `and ${plural(rest, noun)}`));
 }
 
 /**

@@ -34,9 +34,10 @@ const WORKFLOW_REPAIRS = {
   },
   fail: {
     verb: "Fail step",
-    effect: "The step fails as if it had thrown a Rejection. Unless the code catches that, the earlier steps are undone.",
-    warning: "Check that the step has had no effect, and that no late attempt can still have one. Otherwise, an order " +
-      "may be both shipped and refunded.",
+    effect: "The step fails as if it had thrown a Rejection. Unless the code catches that, the earlier steps are " +
+      "undone.",
+    warning: "Check that the step has had no effect, and that no late attempt can still have one. Otherwise, an " +
+      "order may be both shipped and refunded.",
     isFinal: true,
   },
   skipUndo: {

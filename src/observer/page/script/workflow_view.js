@@ -92,7 +92,8 @@ function actionsOf(workflow, known) {
 function drawPendingCancel() {
   const effect = "The workflow was cancelled or has timed out. Its remaining undos run as soon as the hold " +
     "ends, whether by a repair, a deployment or a rollback. To end it without those undos, terminate it.";
-  return keyed("cancel", box("section", "reason warn", html("h3", {}, "A cancellation is pending."), box("p", "", effect)));
+  const title = html("h3", {}, "A cancellation is pending.");
+  return keyed("cancel", box("section", "reason warn", title, box("p", "", effect)));
 }
 
 /** Whether an irreversible step has succeeded, and not only begun. @param {WorkflowDocument} workflow */
