@@ -143,6 +143,20 @@ test("shutdown() leaves idle keys half of the timeout beside the long backlog of
   assertEquals(savedAt.length, 1);
 });
 
+test("shutdown() leaves the loop of a key a quarter of the timeout to react to its signal", async () => {
+  using hosts = new Hosts();
+  const host = await hosts.start("a");
+  let isSaved = false;
+  const loop = hosts.job(async (_, ctx) => {
+    await ctx.sleep(60_000).catch(() => host.sleep(2_400));
+    isSaved = true;
+  });
+  await hosts.sim.run(tell(host.entities.at(Runners, "importer")).run(loop));
+  await hosts.sim.advance(100);
+  await hosts.durationOf(host.system.shutdown());
+  assertEquals(isSaved, true);
+});
+
 test("close() begins no step that last took longer than the time left", async () => {
   using hosts = new Hosts();
   const host = await hosts.start("a");
