@@ -39,6 +39,9 @@ const WHOLE = "*";
 const TELL = "t";
 const ASK = "a";
 
+/** Stands for `passesBound: "in a move"`, before a tell's count of bounces. A node of 88101ce79 reads it as a sign. */
+const PASSES_IN_MOVE = "+";
+
 /** The head of a reply. */
 const REPLY = "=";
 
@@ -51,7 +54,8 @@ export const ENTITY_CODEC: KeyCodec<PeerRequest, PeerResponse> = {
     if (request.type !== "deliver" || !isPlain(request)) {
       return WHOLE + textOfValue(request, VALUE_OPTIONS, "isLive" in request ? live : undefined);
     }
-    return `${request.isTell ? TELL : ASK}${request.bounces} ${textOfValue(request.message, VALUE_OPTIONS)}`;
+    const head = request.passesBound ? TELL + PASSES_IN_MOVE : request.isTell ? TELL : ASK;
+    return `${head}${request.bounces} ${textOfValue(request.message, VALUE_OPTIONS)}`;
   },
 
   decode(text: string, stream: string, live: LiveReader): PeerRequest {
@@ -60,6 +64,9 @@ export const ENTITY_CODEC: KeyCodec<PeerRequest, PeerResponse> = {
     const bounces = Number(text.slice(1, space));
     const message = valueOfText(text.slice(space + 1)) as DeliverRequest["message"];
     const isTell = text[0] === TELL;
+    if (text[1] === PASSES_IN_MOVE) {
+      return { type: "deliver", stream, message, bounces, isTell, passesBound: "in a move" };
+    }
     return { type: "deliver", stream, message, bounces, isTell, readsTags: isTell ? undefined : "live" };
   },
 
@@ -83,7 +90,7 @@ export const ENTITY_CODEC: KeyCodec<PeerRequest, PeerResponse> = {
 };
 
 /** Whether the short form has all fields of a request. */
-function isPlain({ origin, isForwarded, isLive, isTell, readsTags, bounces }: DeliverRequest): boolean {
-  if (origin !== undefined || isForwarded || isLive || bounces === undefined) return false;
+function isPlain({ origin, isForwarded, isLive, isTell, readsTags, bounces, passesBound }: DeliverRequest): boolean {
+  if (origin !== undefined || isForwarded || isLive || bounces === undefined || passesBound === "always") return false;
   return isTell === true || readsTags === "live";
 }

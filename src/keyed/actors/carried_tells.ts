@@ -4,99 +4,127 @@
  * @module
  */
 
-import type { ActorRef } from "../../actor/addr.ts";
 import type { AnyMessage } from "../../actor/message.ts";
 import type { NodeAddresses } from "../../actor/peers.ts";
+import type { Cell } from "../../actor/runtime/life/cell.ts";
 import { noteEncodedSize } from "../../actor/runtime/sending/encoded_size.ts";
-import { runtimeOf } from "../../actor/system.ts";
+import { CinemaError } from "../../base/cinema_error.ts";
+import { deliveryFailed } from "../events.ts";
 import type { KeyedContext } from "../router.ts";
 import { encode, typeOfMessage } from "../value/storable.ts";
 import { decodeCarried, writerOf } from "./carried_states.ts";
 
-/** The tells of one shard that are between two mailboxes, by entity id. */
+/** The tells of one key. */
+interface Backlog {
+  /** One line for each tell, oldest first. */
+  readonly text: string;
+  /** The last actor that has left some of them. Undefined if they only pass through this node. */
+  readonly cell: Cell | undefined;
+}
+
+/**
+ * The encoded tells of one shard that are between two mailboxes, by entity id. Only the holder of a key's lock adds or
+ * takes its tells, which keeps them in order.
+ */
 export class CarriedTells {
-  /** Whether a host is left that could take the keys. */
-  readonly hasHost: () => boolean;
   readonly #context: KeyedContext;
   readonly #addresses: NodeAddresses | undefined;
-  /** One line for each tell. */
-  readonly #texts: Map<string, string> = new Map();
+  readonly #hasHost: () => boolean;
+  readonly #backlogs: Map<string, Backlog> = new Map();
+  /** Why tells are lost from now on; undefined until `close`. */
   #closeReason: string | undefined;
 
+  /** `hasHost` says whether another node offers the kind. */
   constructor(context: KeyedContext, addresses: NodeAddresses | undefined, hasHost: () => boolean) {
     this.#context = context;
     this.#addresses = addresses;
-    this.hasHost = hasHost;
+    this.#hasHost = hasHost;
+  }
+
+  /** Whether further tells could reach another node. */
+  get hasHost(): boolean {
+    return this.#closeReason === undefined && this.#hasHost();
   }
 
   ids(): string[] {
-    return [...this.#texts.keys()];
+    return [...this.#backlogs.keys()];
   }
 
   textOf(entityId: string): string | undefined {
-    return this.#texts.get(entityId);
+    return this.#backlogs.get(entityId)?.text;
   }
 
-  /** Keeps the tells that a mailbox has left. Those of the key's holder are older than any others here. */
-  save(entityId: string, tells: readonly AnyMessage[], isOlder: boolean): void {
+  /** Appends the tells that an actor has left. One that cannot be encoded becomes a dead letter. */
+  save(entityId: string, cell: Cell, tells: readonly AnyMessage[]): void {
+    const writer = writerOf(this.#addresses);
     let text = "";
     for (const tell of tells) {
       try {
-        text += `${encode(tell, "the message", undefined, writerOf(this.#addresses))}\n`;
+        text += `${encode(tell, "the message", undefined, writer)}\n`;
       } catch (error) {
-        this.#report(entityId, tell.type, "it cannot be sent", error);
+        reportLostTell(cell, tell, "it cannot be sent to another node", error);
       }
     }
-    this.add(entityId, text, isOlder);
+    this.add(entityId, text, cell);
   }
 
-  add(entityId: string, text: string, isOlder: boolean): void {
-    if (text === "") return;
-    const others = this.#texts.get(entityId) ?? "";
-    this.#texts.set(entityId, isOlder ? text + others : others + text);
-    if (this.#closeReason !== undefined) this.drop(entityId, this.#closeReason);
+  /** Appends encoded tells. If their transfer has broken off, the last line is incomplete, and is left out. */
+  add(entityId: string, text: string, cell?: Cell): void {
+    const lines = text.slice(0, text.lastIndexOf("\n") + 1);
+    if (lines === "") return;
+    const earlier = this.#backlogs.get(entityId);
+    this.#backlogs.set(entityId, { text: (earlier?.text ?? "") + lines, cell: cell ?? earlier?.cell });
+    if (this.#closeReason !== undefined) this.#drop(entityId, this.#closeReason);
   }
 
-  /** Removes a key's tells, and passes each to `accept`, in order. */
-  take(entityId: string, accept: (tell: AnyMessage) => void): void {
-    for (const line of this.remove(entityId)) {
+  /** Removes the tells that another node has taken. */
+  delete(entityId: string): void {
+    this.#backlogs.delete(entityId);
+  }
+
+  /** Removes a key's tells, and returns them. One that cannot be decoded becomes a dead letter of `cell`. */
+  take(entityId: string, cell: Cell): AnyMessage[] {
+    return this.#removeLines(entityId).flatMap((line) => {
       try {
         const tell = decodeCarried(line, this.#addresses) as AnyMessage;
         noteEncodedSize(tell, line.length);
-        accept(tell);
+        return [tell];
       } catch (error) {
-        this.#report(entityId, typeOfMessage(line), "this node cannot read it", error);
+        reportLostTell(cell, { type: typeOfMessage(line) }, "this node cannot decode it", error);
+        return [];
       }
+    });
+  }
+
+  /** Drops all tells, also those that are added later, and reports `why`. */
+  close(why: string): void {
+    this.#closeReason ??= why;
+    for (const entityId of this.ids()) this.#drop(entityId, why);
+  }
+
+  #drop(entityId: string, why: string): void {
+    const { cell } = this.#backlogs.get(entityId)!;
+    if (cell !== undefined) return this.take(entityId, cell).forEach((tell) => reportLostTell(cell, tell, why));
+    // A dead letter needs an actor's address, and the key has had no actor here.
+    const error = new CinemaError(`It was dropped, because ${causeOf(why)}`);
+    for (const line of this.#removeLines(entityId)) {
+      const about = { source: "doSend", messageType: typeOfMessage(line), tries: 1, isRetried: false, error } as const;
+      this.#context.emit(deliveryFailed(entityId, about));
     }
   }
 
-  /** Removes a key's tells, and returns their lines. */
-  remove(entityId: string): string[] {
-    const lines = this.#texts.get(entityId)?.split("\n").slice(0, -1) ?? [];
-    this.#texts.delete(entityId);
+  #removeLines(entityId: string): string[] {
+    const lines = this.textOf(entityId)?.split("\n").slice(0, -1) ?? [];
+    this.delete(entityId);
     return lines;
-  }
-
-  /** Removes a key's tells, and reports `why` they may be lost. */
-  drop(entityId: string, why: string): void {
-    const lines = this.remove(entityId);
-    const addr = refOf(entityId);
-    for (const line of lines) this.#report(addr, typeOfMessage(line), why);
-  }
-
-  /** Drops all tells, also those that are added later. */
-  close(why: string): void {
-    this.#closeReason ??= why;
-    for (const entityId of this.ids()) this.drop(entityId, why);
-  }
-
-  #report(to: string | ActorRef<never>, messageType: string, why: string, cause?: unknown): void {
-    const drop = { reason: "abandoned", messageType, because: `the key has moved, and ${why}`, cause } as const;
-    runtimeOf(this.#context.system).reports.dropped(typeof to === "string" ? refOf(to) : to, drop);
   }
 }
 
-/** A report reads only the id of an address. */
-function refOf(entityId: string): ActorRef<never> {
-  return { id: `/${entityId}` } as ActorRef<never>;
+function reportLostTell(cell: Cell, tell: AnyMessage, why: string, cause?: unknown): void {
+  cell.deadLetter(tell, "stopped", cause);
+  cell.runtime.reports.dropped(cell.addr, { reason: "stopped", messageType: tell.type, because: causeOf(why), cause });
+}
+
+function causeOf(why: string): string {
+  return `its key moved before it was handled, and ${why}`;
 }

@@ -10,19 +10,26 @@
  * 2. The next owner asks all members for the shards that they own (`holdings`), until no other member has the shard.
  * 3. The new period asks for the `keys` of the old period, locks them, and then opens.
  * 4. The new period polls for the keys whose actors have ended (`ends`). A message for a locked key waits in the next
- *    actor's mailbox.
- * 5. A key is unlocked, and its factory gets the state from that reply. Messages wait in the mailbox until `started`
- *    has returned.
- * 6. The old period checks that its `states` are wanted, until all are acknowledged.
+ *    actor's mailbox. If that is full, the new period polls the key's `progress`; see `keyed/actors/standstills.ts`.
+ * 5. After half of a timeout, the old actors set their remaining tells aside, if the new period is still polling. The
+ *    new period fetches the `tells` of each key that has ended.
+ * 6. A key is unlocked. Its tells go to the front of the mailbox, and its factory gets the state from the reply to
+ *    `ends`. Messages wait in the mailbox until `started` has returned.
+ * 7. The old period checks that its `states` and tells are wanted, until all are acknowledged. It reports the others as
+ *    lost, and never offers them to a second period, which could handle a tell again.
  *
  * A member has a shard while its period is open, and without a store also while its own placement assigns the shard to
- * it. Only `handover` carries states. Without it, the factory gets none, and the last step does not occur.
+ * it. Only `handover` carries states. Without it, the factory gets none.
  *
  * With a store, the next owner needs the claim before it asks the members. The old owner releases it before the drain
- * has ended only if all other hosts have one of the options. Otherwise messages wait on the old owner, as in an
- * ordinary move.
+ * has ended only if all other hosts reply. Otherwise messages wait on the old owner, as in an ordinary move.
+ *
+ * A node of the release 88101ce79 neither offers nor fetches tells, and does not know `progress`. Beside such a node,
+ * an actor drains until its timeout, and the next mailbox accepts tells above its capacity.
  * @module
  */
+
+import type { KeyProgress } from "../../keyed/actors/key_locks.ts";
 
 /** Identifies an ownership period to other nodes. */
 export interface PeriodRef {
@@ -38,14 +45,14 @@ export interface ClaimRef {
   readonly epoch: number;
 }
 
-/** A later ownership period that asks for the states of a closed period. */
+/** A later ownership period that asks for the states and tells of a closed period. */
 export interface Successor extends PeriodRef {
   /**
-   * With a store, the latest earlier epoch in which the shard may have had actors. The closed period's states are
-   * current only if that is its own epoch.
+   * With a store, the latest earlier epoch in which the shard may have had actors. The closed period's states and
+   * tells are current only if that is its own epoch.
    */
   readonly previousEpoch?: number | undefined;
-  /** What the period takes over. Without it, the period is of an earlier release, which takes only states. */
+  /** What the period takes over. A node of 88101ce79 omits it, and takes only states. */
   readonly takes?: "tells" | "states and tells";
 }
 
@@ -53,7 +60,7 @@ export interface Successor extends PeriodRef {
 export interface PageRequest {
   readonly id: string;
   readonly after: number;
-  /** An earlier release sets it only with the option `handover`. */
+  /** A node of 88101ce79 sets it only with the option `handover`. */
   readonly from?: Successor | undefined;
 }
 
@@ -66,11 +73,13 @@ export type PeriodRequest =
   | { readonly about: "keys" } & PageRequest
   /** Which of those keys have no actor any more? The response waits briefly for the first such key. */
   | { readonly about: "ends" } & PageRequest
-  /** Which tells has an ended key left? `after` counts characters, and an empty page is the last. */
+  /** Which tells has an ended key left? `after` counts characters, and acknowledges nothing. */
   | { readonly about: "tells"; readonly entityId: string } & PageRequest
+  /** How far has the actor of a key got? */
+  | { readonly about: "progress"; readonly id: string; readonly entityId: string }
   /**
-   * Is the receiver collecting the states of the sender's closed period (`term`), or will it? `hasHeir` says whether
-   * that period already has a successor.
+   * Is the receiver collecting the states and tells of the sender's closed period (`term`), or will it? `hasHeir` says
+   * whether that period already has a successor.
    */
   | { readonly about: "states"; readonly term: PeriodRef; readonly hasHeir: boolean };
 
@@ -81,6 +90,7 @@ export interface PeriodResponses {
   readonly keys: { readonly entityIds: readonly string[]; readonly total: number; readonly isHeir: boolean };
   readonly ends: readonly EndedKey[];
   readonly tells: string;
+  readonly progress: KeyProgress;
   readonly states: boolean;
 }
 
@@ -102,11 +112,10 @@ export interface OwnedShards {
   readonly isOffered: boolean;
 }
 
-/** A key whose actors have ended in a period. Only the period's successor gets the encoded state. */
+/** A key whose actors have ended in a period. Only the period's successor gets its state and its tells. */
 export interface EndedKey {
   readonly entityId: string;
   readonly state?: string | undefined;
-  readonly hasTells?: true;
-  /** Set if the key has not ended, and its handler stands still. It may wait for a sender to the key's next actor. */
-  readonly isStuck?: true;
+  /** How many characters the encoded tells have, if the key has left any. */
+  readonly tellsLength?: number | undefined;
 }

@@ -124,7 +124,8 @@ function judgeDelay(evidence: Evidence, receipt: Receipt): void {
 }
 
 function judgeLosses(evidence: Evidence): void {
-  const { history, ledger, setup } = evidence;
+  const { fleet, history, ledger, setup } = evidence;
+  const hasFaults = fleet.troublesIn(0, Infinity).some(({ kind }) => kind !== "start" && kind !== "leave");
   const failedDeliveries = [...ledger.failedDeliveries];
   // The log and the failed deliveries do not name a message, so each report is matched with one loss.
   let loggedCount = history.logged.filter(({ code }) => code === "tells-dropped")
@@ -137,9 +138,12 @@ function judgeLosses(evidence: Evidence): void {
     if (!mayHaveDied(evidence, receipt)) history.cover("a lost tell is reported");
     if (deadLetters.length > 0) continue;
     const failure = failedDeliveries.findIndex(({ key, at }) => key === keyOf(burst) && at >= sentAt);
+    const isLoggedByKey = isByKey(burst.path) && draft.way === "doSend" && loggedCount > 0;
     if (mayHaveDied(evidence, receipt)) {
       history.excuse("a killed process reports nothing");
-    } else if (isByKey(burst.path) && draft.way === "doSend" && loggedCount > 0) {
+    } else if (isLoggedByKey && result !== "sent") {
+      loggedCount--;
+    } else if (isLoggedByKey && hasFaults) {
       loggedCount--;
       history.excuse("a lost tell by key is only logged");
     } else if (isByKey(burst.path) && draft.way !== "doSend" && failure >= 0) {

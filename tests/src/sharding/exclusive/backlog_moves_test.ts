@@ -1,0 +1,243 @@
+// The tells that a moving key has not handled in time go to its next owner.
+
+import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
+import { ask, MethodActor, type SystemEvent, tell } from "../../../../mod.ts";
+import { type Fleet, HANDOVER, type HostOptions, Lists, type Member, testBoth, testWithoutStore } from "./fleet.ts";
+
+const numbers = (count: number, first = 0) => Array.from({ length: count }, (_, at) => `${first + at}`);
+
+/** The items that each node has handled for a key. */
+function handledBy({ lives }: Fleet, key = "a"): Record<string, string[]> {
+  const groups = Object.groupBy(lives.filter((life) => life.key === key), ({ node }) => node);
+  return Object.fromEntries(Object.entries(groups).map(([node, own]) => [node, own!.flatMap(({ items }) => items)]));
+}
+
+const handled = (fleet: Fleet, key = "a") => Object.values(handledBy(fleet, key)).flat();
+
+/** Starts a sender and a host, whose key "a" accepts `count` tells of 100 ms. */
+async function startBacklog(fleet: Fleet, count: number, options: HostOptions = {}) {
+  const web = await fleet.start("web");
+  const old = await fleet.start("old", options);
+  const list = web.entities.at(Lists, "a");
+  await fleet.sim.run(Promise.all(numbers(count).map((item) => tell(list).add({ item, ms: 100 }))));
+  return { web, old, list };
+}
+
+function recordDeadLetters({ system }: Member): Extract<SystemEvent, { kind: "dead-letter" }>[] {
+  const letters: Extract<SystemEvent, { kind: "dead-letter" }>[] = [];
+  system.events.pipeTo(
+    new WritableStream({ write: (event) => void (event.kind === "dead-letter" && letters.push(event)) }),
+  );
+  return letters;
+}
+
+testBoth("the tells that are left at half of a close move, and come before later messages", async (fleet) => {
+  const { old, list } = await startBacklog(fleet, 150);
+  await fleet.start("new", {});
+  const closed = old.entities.close();
+  await fleet.sim.advance(1_000);
+  for (const item of numbers(10, 150)) tell(list).add({ item });
+  await fleet.sim.run(closed);
+  await fleet.sim.advance(15_000);
+  assertEquals(handled(fleet), numbers(160));
+  assert(Math.abs(handledBy(fleet)["old"]!.length - 52) < 5, `${handledBy(fleet)["old"]}`);
+  assertEquals({ overlaps: fleet.overlaps, log: fleet.logged("tells-dropped") }, { overlaps: [], log: "" });
+});
+
+testWithoutStore("system.shutdown() moves a backlog", async (fleet) => {
+  const { old } = await startBacklog(fleet, 150);
+  await fleet.start("new", {});
+  await fleet.sim.run(old.system.shutdown());
+  await fleet.sim.advance(15_000);
+  assertEquals(handled(fleet), numbers(150));
+});
+
+testWithoutStore("a backlog that needs under half of the timeout stays", async (fleet) => {
+  const { old } = await startBacklog(fleet, 45);
+  await fleet.start("new", {});
+  await fleet.sim.run(old.entities.close());
+  assertEquals(handledBy(fleet), { old: numbers(45) });
+});
+
+for (const [stopTimeout, oldMax] of [[undefined, 150], [2_000, 15]] as const) {
+  testWithoutStore(`a join loses no tell, with the stopTimeout ${stopTimeout}`, async (fleet) => {
+    const options = stopTimeout ? { stopTimeout } : {};
+    const old = await fleet.start("old", options);
+    const keys = [..."abcdef"];
+    for (const key of keys) for (const item of numbers(150)) tell(old.entities.at(Lists, key)).add({ item, ms: 100 });
+    await fleet.start("new", options);
+    await fleet.sim.advance(20_000);
+    const moved = fleet.lives.filter(({ stopReason }) => stopReason === "moved").map(({ items }) => items.length);
+    assert(moved.length > 0 && moved.every((count) => count > oldMax - 10 && count <= oldMax), `${moved}`);
+    for (const key of keys) assertEquals(handled(fleet, key), numbers(150));
+  });
+}
+
+testWithoutStore("tells move to a host without handover, and the lost state is logged", async (fleet) => {
+  const { old } = await startBacklog(fleet, 150, HANDOVER);
+  await fleet.start("new", {});
+  await fleet.sim.run(old.entities.close());
+  await fleet.sim.advance(15_000);
+  assertEquals(handled(fleet), numbers(150));
+  assertStringIncludes(fleet.logged("state-lost"), "a host without handover");
+});
+
+testWithoutStore("a next owner that closes passes the tells on, ahead of its own", async (fleet) => {
+  const { old, list } = await startBacklog(fleet, 150);
+  const second = await fleet.start("second", {});
+  old.entities.close();
+  await fleet.sim.advance(1_000);
+  await fleet.sim.run(Promise.all(numbers(100, 150).map((item) => tell(list).add({ item, ms: 100 }))));
+  await fleet.start("third", {});
+  await fleet.sim.run(second.entities.close());
+  await fleet.sim.advance(25_000);
+  assertEquals(handled(fleet), numbers(250));
+});
+
+testWithoutStore("the tells of an actor that never got its key move behind those of its predecessor", async (fleet) => {
+  const { old, list } = await startBacklog(fleet, 150);
+  const second = await fleet.start("second", {});
+  old.entities.close();
+  await fleet.sim.advance(300);
+  await fleet.sim.run(Promise.all(numbers(10, 150).map((item) => tell(list).add({ item }))));
+  await fleet.start("third", {});
+  await fleet.sim.run(second.entities.close({ timeout: 4_500 }));
+  await fleet.sim.advance(25_000);
+  assertEquals(handled(fleet), numbers(160));
+});
+
+testWithoutStore("the last host handles the tells that arrive after its close has begun", async (fleet) => {
+  const { old } = await startBacklog(fleet, 70, { stopMs: 1_000 });
+  const last = await fleet.start("new", {});
+  old.entities.close();
+  await fleet.sim.advance(5_300);
+  await fleet.sim.run(last.entities.close());
+  assertEquals(handled(fleet), numbers(70));
+});
+
+testWithoutStore("a host goes on with its backlog if the next owner is silent", async (fleet) => {
+  const { old } = await startBacklog(fleet, 70);
+  await fleet.start("new", {});
+  const closed = old.entities.close();
+  await fleet.sim.advance(1_000);
+  fleet.sim.pause("new", 20_000);
+  await fleet.sim.run(closed);
+  assertEquals(handledBy(fleet), { old: numbers(70) });
+});
+
+testWithoutStore("the tells behind a handler that hangs move", async (fleet) => {
+  const { old, list } = await startBacklog(fleet, 0);
+  tell(list).add({ item: "hung", ms: 60_000 });
+  await fleet.sim.run(Promise.all(numbers(5).map((item) => tell(list).add({ item }))));
+  await fleet.start("new", {});
+  await fleet.sim.run(old.entities.close());
+  await fleet.sim.advance(1_000);
+  assertEquals(handled(fleet), numbers(5));
+});
+
+testWithoutStore("the tells behind a handler that outlasts its stopTimeout move in a join", async (fleet) => {
+  const old = await fleet.start("old", { stopTimeout: 1_000 });
+  const keys = [..."abcdef"];
+  for (const key of keys) {
+    tell(old.entities.at(Lists, key)).add({ item: "hung", ms: 60_000 });
+    for (const item of numbers(5)) tell(old.entities.at(Lists, key)).add({ item });
+  }
+  await fleet.start("new", {});
+  await fleet.sim.advance(10_000);
+  const moved = fleet.running.filter(({ node }) => node === "new").map(({ items }) => items);
+  assert(moved.length > 0);
+  assertEquals(moved, moved.map(() => numbers(5)));
+});
+
+testWithoutStore("an ask behind the moved tells is resent, unless a later tell has overtaken it", async (fleet) => {
+  const { old, list } = await startBacklog(fleet, 100);
+  const add = (item: string) =>
+    ask(list).add({ item }, { timeout: 60_000 }).then(() => "answered", (error) => error.outcome);
+  const before = add("before");
+  await fleet.sim.run(tell(list).add({ item: "100" }));
+  const after = add("101");
+  await fleet.start("new", {});
+  await fleet.sim.run(old.entities.close());
+  assertEquals(await fleet.sim.run(Promise.all([before, after])), ["not-delivered", "answered"]);
+  assertEquals(handled(fleet), numbers(102));
+});
+
+testWithoutStore("a tell that has bounced does not fail an earlier ask", async (fleet) => {
+  const { old, list } = await startBacklog(fleet, 2, { capacity: 2, stopTimeout: 100 });
+  const asked = ask(list).add({ item: "2" });
+  const told = numbers(20, 3).map((item) => tell(list).add({ item }));
+  await fleet.start("new", {});
+  await fleet.sim.run(Promise.all([old.entities.close(), asked, ...told]));
+  await fleet.sim.advance(1_000);
+  assertEquals(handled(fleet), numbers(23));
+});
+
+testWithoutStore("tells of any size and text move through the smallest frames", async (fleet) => {
+  const small = { frameBytesMax: 262_144 };
+  const old = await fleet.start("old", {}, small);
+  const items = ["€".repeat(200_000), `a${"😀".repeat(100_000)}`, "😀".repeat(100_000), 'line\nbreak "\\n" \ud83d'];
+  const list = tell(old.entities.at(Lists, "a"));
+  for (const item of numbers(60)) list.add({ item, ms: 100 });
+  for (const item of items) list.add({ item });
+  await fleet.start("new", {}, small);
+  await fleet.sim.run(old.entities.close());
+  await fleet.sim.advance(5_000);
+  assert(handled(fleet).join() === [...numbers(60), ...items].join());
+});
+
+testBoth("the backlogs of 200 keys move over a link with a delay of 50 ms", async (fleet) => {
+  const old = await fleet.start("old", {});
+  for (const key of numbers(200)) {
+    for (const item of numbers(8)) tell(old.entities.at(Lists, key)).add({ item, ms: 1_500 });
+  }
+  await fleet.sim.advance(100);
+  await fleet.start("new", {});
+  fleet.sim.setDelay([50, 50]);
+  await fleet.sim.run(old.entities.close());
+  await fleet.sim.advance(15_000);
+  for (const key of numbers(200)) assertEquals(handled(fleet, key), numbers(8));
+});
+
+testWithoutStore("a tell that cannot travel is a dead letter of its actor, and the others move", async (fleet) => {
+  class Unexposed extends MethodActor {}
+  const { old } = await startBacklog(fleet, 60);
+  const letters = recordDeadLetters(old);
+  const stranded = { type: "add", item: "stranded", replyTo: old.system.spawn(() => new Unexposed()) } as const;
+  old.entities.at(Lists, "a").doSend(stranded);
+  tell(old.entities.at(Lists, "a")).add({ item: "60" });
+  await fleet.start("new", {});
+  await fleet.sim.run(old.entities.close());
+  await fleet.sim.advance(5_000);
+  assertEquals(handled(fleet), numbers(61));
+  assertEquals(
+    letters.map(({ addr, message, reason }) => ({ id: addr.id, isAlive: addr.isAlive, message, reason })),
+    [{ id: "/list/a", isAlive: false, message: stranded, reason: "stopped" }],
+  );
+  assertMatch(fleet.logged("tells-dropped"), /\/list\/a.*cannot be sent to another node/);
+});
+
+testWithoutStore("tells that no next owner has confirmed are dead letters, and nobody handles them", async (fleet) => {
+  const { old } = await startBacklog(fleet, 100, { stopMs: 1_000 });
+  const letters = recordDeadLetters(old);
+  await fleet.start("new", {});
+  const closed = old.entities.close();
+  await fleet.sim.advance(5_500);
+  fleet.sim.crash("new");
+  await fleet.start("third", {});
+  await fleet.sim.run(closed);
+  await fleet.sim.advance(20_000);
+  const lost = letters.map(({ message }) => Reflect.get(message, "item"));
+  assertLess(handled(fleet).length, 60);
+  assertEquals([...handled(fleet), ...lost], numbers(100));
+  assertStringIncludes(fleet.logged("tells-dropped"), "its key moved before it was handled");
+});
+
+testWithoutStore("a moved tell whose size cannot be measured is a dead letter of the next actor", async (fleet) => {
+  const { old } = await startBacklog(fleet, 70);
+  const size = (message: object) => Reflect.get(message, "item") === "69" ? NaN : 1;
+  const letters = recordDeadLetters(await fleet.start("new", { mailbox: { highWaterMark: 4, size } }));
+  await fleet.sim.run(old.entities.close());
+  await fleet.sim.advance(5_000);
+  assertEquals(handled(fleet), numbers(69));
+  assertEquals(letters.map(({ reason }) => reason), ["refused"]);
+});
