@@ -15,16 +15,18 @@ export interface Result {
 interface Surroundings {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
+  /** The path of a Node.js, which then gets the arguments instead of `deno run`. */
+  readonly node?: string | undefined;
 }
 
 /** Builds the `deno run` command with which a user would start an example. */
 function command(given: readonly (string | Surroundings)[], stdin: "null" | "piped"): Deno.Command {
   const args = given.filter((arg) => typeof arg === "string");
-  const { cwd, env } = given.find((arg) => typeof arg !== "string") ?? {};
+  const { cwd, env, node } = given.find((arg) => typeof arg !== "string") ?? {};
   // Deno finds no configuration for a data URL. It would compile the library again, and once more for the next program.
   const config = cwd === undefined && args.some((arg) => arg.startsWith("data:")) ? ["--config=deno.json"] : [];
-  return new Deno.Command(Deno.execPath(), {
-    args: ["run", ...config, ...args],
+  return new Deno.Command(node ?? Deno.execPath(), {
+    args: node === undefined ? ["run", ...config, ...args] : args,
     cwd: cwd ?? ROOT,
     env: { NO_COLOR: "1", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1", ...env },
     stdin,
@@ -50,7 +52,7 @@ export class Program implements AsyncDisposable {
   #seen = 0;
   #isOver = false;
 
-  /** Takes the arguments of `deno run`, and optionally an object with `cwd` and `env`. */
+  /** Takes the arguments of `deno run`, and optionally an object with `cwd`, `env` and `node`. */
   constructor(...args: (string | Surroundings)[]) {
     this.#child = command(args, "piped").spawn();
     this.#input = this.#child.stdin.getWriter();
