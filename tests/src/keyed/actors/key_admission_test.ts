@@ -1,0 +1,122 @@
+// New keys while the heap is nearly full.
+
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { ask, MailboxFullError, tell } from "@cinema/cinema";
+import { KeyAdmission, keyAdmission } from "../../../../src/keyed/actors/key_admission.ts";
+import { heavyTest } from "../../../support/long.ts";
+import { needs } from "../../../support/permissions.ts";
+import { runProgram } from "../../../support/program.ts";
+import { test } from "../../../support/pure.ts";
+import { HANDOVER, KEYS, Lists, testBoth, testWithoutStore } from "../../sharding/exclusive/fleet.ts";
+
+/** An admission for a heap of 100 bytes, which has admitted ten actors. */
+function admissionWithTenActors(): { heap: { old: number; young: number }; admission: KeyAdmission } {
+  const heap = { old: 0, young: 0 };
+  const admission = new KeyAdmission({
+    limit: () => 100,
+    used: () => heap.old + heap.young,
+    youngUsed: () => heap.young,
+  });
+  for (let n = 0; n < 10; n++) if (admission.admits()) admission.actorStarted();
+  return { heap, admission };
+}
+
+/** Makes the heap of this process look full, until the result is disposed of. */
+function fillHeap(): Disposable {
+  keyAdmission.admits = () => false;
+  return { [Symbol.dispose]: () => void Reflect.deleteProperty(keyAdmission, "admits") };
+}
+
+test("a new key is refused above 85 % of the heap, or above 90 % with the young generation", () => {
+  const admits = (old: number, young: number) => {
+    const { heap, admission } = admissionWithTenActors();
+    Object.assign(heap, { old, young });
+    return admission.admits();
+  };
+  assertEquals(
+    { below: admits(84, 5), old: admits(86, 0), both: admits(80, 11) },
+    { below: true, old: false, both: false },
+  );
+});
+
+test("each actor that ends in a full heap makes room for one new key", () => {
+  const { heap, admission } = admissionWithTenActors();
+  heap.old = 88;
+  admission.actorEnded();
+  assertEquals(admission.admits(), true);
+  admission.actorStarted();
+  assertEquals(admission.admits(), false);
+});
+
+test("the places of ended actors are not filled once the heap has grown without a collection that freed it", () => {
+  const { heap, admission } = admissionWithTenActors();
+  for (let n = 0; n < 5; n++) admission.actorEnded();
+  const admitsAt = (old: number) => {
+    heap.old = old;
+    return admission.admits();
+  };
+  assertEquals([88, 95, 97].map(admitsAt), [true, true, false]);
+  // A heap that has had room forgets both the places and their limit.
+  assertEquals([50, 88].map(admitsAt), [true, false]);
+  admission.actorEnded();
+  assertEquals(admitsAt(97), true);
+});
+
+testBoth("a full heap refuses each call to a new key, logs that, and serves the running keys", async (fleet) => {
+  const web = await fleet.start("web");
+  const host = await fleet.start("host", {});
+  await fleet.add(web, "x", ["old"]);
+  {
+    using _ = fillHeap();
+    for (const { entities } of [web, host]) {
+      const list = entities.at(Lists, "new");
+      const error = await fleet.sim.run(assertRejects(() => ask(list).read(), MailboxFullError, "heap is nearly full"));
+      assertEquals(error.outcome, "not-delivered");
+      // Refused tells must return their credit, of which a key has less than this.
+      const told = await fleet.sim.run(Promise.all(Array.from({ length: 300 }, () => tell(list).read())));
+      assertEquals(new Set(told), new Set(["full"]));
+    }
+    assertEquals(host.entities.at(Lists, "new").trySend({ type: "read" }), "full");
+    assertEquals(await fleet.read(web, ["old"]), ["x"]);
+    assertEquals(fleet.lives.map(({ key }) => key), ["old"]);
+    assertStringIncludes(fleet.logged("keys-refused"), 'New keys of "list" are refused');
+  }
+  assertEquals(await fleet.read(web, ["new"]), [""]);
+});
+
+testWithoutStore("a full heap refuses no singleton, not even between two of its actors", async (fleet) => {
+  using _ = fillHeap();
+  const host = await fleet.start("host", { always: ["a"] });
+  await fleet.sim.advance(1_000);
+  await fleet.sim.run(ask(host.entities.at(Lists, "a")).quit());
+  await fleet.sim.advance(10);
+  assertEquals(await fleet.read(host, ["a"]), [""]);
+});
+
+testWithoutStore("a full heap does not refuse the next actor of a key whose actor is stopping", async (fleet) => {
+  const host = await fleet.start("host", { stopMs: 1_000 });
+  await fleet.sim.run(ask(host.entities.at(Lists, "a")).quit());
+  using _ = fillHeap();
+  assertEquals(await fleet.read(host, ["a"]), [""]);
+});
+
+testBoth("a full heap refuses no key that moves in", async (fleet) => {
+  const old = await fleet.start("old", { ...HANDOVER, stopMs: 500 });
+  await fleet.add(old, "x");
+  using _ = fillHeap();
+  const next = await fleet.start("next", HANDOVER);
+  const stopped = old.entities.close();
+  await fleet.sim.advance(100);
+  await fleet.add(next, "y");
+  await fleet.sim.run(stopped);
+  assertEquals(await fleet.read(next, KEYS), ["x,y"]);
+});
+
+needs("run");
+
+heavyTest("a small heap survives a flood of keys, and admits new ones after those have ended", async () => {
+  const program = new URL("./key_flood_program.ts", import.meta.url).href;
+  const { stdout, stderr } = await runProgram("--quiet", "--v8-flags=--max-old-space-size=96", program);
+  assertEquals(stderr, "");
+  assertEquals(JSON.parse(stdout), { refusedInGarbage: 0, refusedInFlood: 1_000, refusedAfterwards: 0 });
+});
