@@ -28,6 +28,9 @@ import { type OwnershipPoll, PeriodPeers, SILENT_MEMBER_MS } from "./period_peer
 /** How many unused claims a node remembers per shard. A shard rarely has more than a few in a row. */
 const UNUSED_CLAIMS_MAX = 32;
 
+/** The time within which a node whose messages still wait gets its next answer from `explainDelay`. */
+const ASKED_AGAIN_MS = 2 * SILENT_MEMBER_MS;
+
 /** Opens this node's shards of one in-memory kind, and responds to other nodes' requests about them. */
 export class ExclusiveShards {
   readonly suspended: Suspensions | undefined;
@@ -39,8 +42,8 @@ export class ExclusiveShards {
   readonly #periods: Map<string, OwnershipPeriod> = new Map();
   /** For each shard that is being opened, what the shard waits for, according to the last poll of the members. */
   readonly #waitReasons: Map<number, string> = new Map();
-  /** The shards among those whose wait was explained to a sender. */
-  readonly #explained: Set<number> = new Set();
+  /** For each of those shards, when another node last asked for it. A node keeps asking while its messages wait. */
+  readonly #askedAt: Map<number, number> = new Map();
   /** With a store, the epoch of each shard that is being opened. */
   readonly #openingEpochs: Map<number, number> = new Map();
   /**
@@ -72,7 +75,7 @@ export class ExclusiveShards {
     } finally {
       logTimer.cancel();
       this.#waitReasons.delete(index);
-      this.#explained.delete(index);
+      this.#askedAt.delete(index);
       this.#openingEpochs.delete(index);
     }
     // An unexplained epoch makes the states of earlier periods outdated, and this node may be gone before the next
@@ -85,7 +88,6 @@ export class ExclusiveShards {
   /** Says what a shard waits for, if it is being opened. */
   blockingReason(index: number): string | undefined {
     if (!this.#waitReasons.has(index)) return undefined;
-    this.#explained.add(index);
     return `The actor's shard waits on the node ${this.#options.peers.self} for ${this.#waitReasonOf(index)}`;
   }
 
@@ -97,7 +99,9 @@ export class ExclusiveShards {
     const { context: { clock }, peers } = this.#options;
     await waitAtMost(clock, SILENT_MEMBER_MS, response);
     const why = this.blockingReason(index);
-    return why === undefined ? await response : { kind: "moved", to: peers.self, why };
+    if (why === undefined) return await response;
+    this.#askedAt.set(index, clock.now());
+    return { kind: "moved", to: peers.self, why };
   }
 
   /**
@@ -294,8 +298,10 @@ export class ExclusiveShards {
 
   /** Whether a message or a singleton waits for a shard that is being opened. */
   #isAwaited(index: number): boolean {
-    return this.#explained.has(index) || this.#placedKind.hasQueued(index) ||
-      this.#hostedKind.always.some((key) => shardOf(key, this.#options.shards) === index);
+    const { context: { clock }, shards } = this.#options;
+    const askedAt = this.#askedAt.get(index) ?? -Infinity;
+    if (clock.now() - askedAt < ASKED_AGAIN_MS || this.#placedKind.hasQueued(index)) return true;
+    return this.#hostedKind.always.some((key) => shardOf(key, shards) === index);
   }
 
   #waitReasonOf(index: number): string {
