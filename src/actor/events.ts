@@ -19,7 +19,8 @@ import type { StopReason } from "./watch.ts";
  * - `"rejected"`: the handler threw the {@linkcode Rejection} in `error`, and the message was a tell;
  * - `"stopped"`: the message was a tell, and was still queued when the actor ended;
  * - `"abandoned"`: the actor was stopping, and the handler gave up because `ctx.signal` had aborted, or it did not
- *   settle within the stop timeout; `error` says which.
+ *   settle within the stop timeout; `error` says which. Without `error`, the tell has followed its key to another node,
+ *   which has not confirmed it, but may have handled it.
  *
  * A message that `trySend` did not send is not a dead letter, because its sender knows. Neither is an ask that rejects
  * before its handler starts, unless it is `"unhandled"`. The dead letters of tells are also counted, and

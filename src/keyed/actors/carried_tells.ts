@@ -20,6 +20,15 @@ interface Backlog {
   readonly text: string;
   /** The last actor that has left some of them. Undefined if they only pass through this node. */
   readonly cell: Cell | undefined;
+  /** Whether the next owner has fetched any, so that it may handle them although it confirms none. */
+  isSent?: true;
+}
+
+/** Why some tells are reported. */
+interface Loss {
+  readonly why: string;
+  readonly cause?: unknown;
+  readonly isSent?: true | undefined;
 }
 
 /**
@@ -62,7 +71,7 @@ export class CarriedTells {
       try {
         text += `${encode(tell, "the message", undefined, writer)}\n`;
       } catch (error) {
-        reportLostTell(cell, tell, "it cannot be sent to another node", error);
+        reportLostTell(cell, tell, { why: "it cannot be sent to another node", cause: error });
       }
     }
     this.add(entityId, text, cell);
@@ -75,6 +84,13 @@ export class CarriedTells {
     const earlier = this.#backlogs.get(entityId);
     this.#backlogs.set(entityId, { text: (earlier?.text ?? "") + lines, cell: cell ?? earlier?.cell });
     if (this.#closeReason !== undefined) this.#drop(entityId, this.#closeReason);
+  }
+
+  /** Returns a part of a key's text for the next owner. */
+  send(entityId: string, start: number, end: number): string | undefined {
+    const backlog = this.#backlogs.get(entityId);
+    if (backlog !== undefined) backlog.isSent = true;
+    return backlog?.text.slice(start, end);
   }
 
   /** Removes the tells that another node has taken. */
@@ -90,7 +106,7 @@ export class CarriedTells {
         noteEncodedSize(tell, line.length);
         return [tell];
       } catch (error) {
-        reportLostTell(cell, { type: typeOfMessage(line) }, "this node cannot decode it", error);
+        reportLostTell(cell, { type: typeOfMessage(line) }, { why: "this node cannot decode it", cause: error });
         return [];
       }
     });
@@ -103,10 +119,11 @@ export class CarriedTells {
   }
 
   #drop(entityId: string, why: string): void {
-    const { cell } = this.#backlogs.get(entityId)!;
-    if (cell !== undefined) return this.take(entityId, cell).forEach((tell) => reportLostTell(cell, tell, why));
+    const { cell, isSent } = this.#backlogs.get(entityId)!;
+    const loss = { why, isSent };
+    if (cell !== undefined) return this.take(entityId, cell).forEach((tell) => reportLostTell(cell, tell, loss));
     // A dead letter needs an actor's address, and the key has had no actor here.
-    const error = new CinemaError(`It was dropped, because ${causeOf(why)}`);
+    const error = new CinemaError(`It was dropped, because ${describe(loss)}`);
     for (const line of this.#removeLines(entityId)) {
       const about = { source: "doSend", messageType: typeOfMessage(line), tries: 1, isRetried: false, error } as const;
       this.#context.emit(deliveryFailed(entityId, about));
@@ -120,11 +137,14 @@ export class CarriedTells {
   }
 }
 
-function reportLostTell(cell: Cell, tell: AnyMessage, why: string, cause?: unknown): void {
-  cell.deadLetter(tell, "stopped", cause);
-  cell.runtime.reports.dropped(cell.addr, { reason: "stopped", messageType: tell.type, because: causeOf(why), cause });
+function reportLostTell(cell: Cell, tell: AnyMessage, loss: Loss): void {
+  const { cause, isSent } = loss;
+  const reason = isSent ? "abandoned" : "stopped";
+  cell.deadLetter(tell, reason, cause);
+  cell.runtime.reports.dropped(cell.addr, { reason, messageType: tell.type, because: describe(loss), cause });
 }
 
-function causeOf(why: string): string {
-  return `its key moved before it was handled, and ${why}`;
+/** Completes the sentence "The tell was dropped, because ...". */
+function describe({ why, isSent }: Loss): string {
+  return `its key moved before it was handled, and ${why}${isSent ? ". The next owner may still have handled it" : ""}`;
 }

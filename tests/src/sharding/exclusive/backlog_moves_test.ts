@@ -1,7 +1,7 @@
 // The tells that a moving key has not handled in time go to its next owner.
 
 import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
-import { ask, MethodActor, type SystemEvent, tell } from "../../../../mod.ts";
+import { ask, MethodActor, registerClass, type SystemEvent, tell } from "../../../../mod.ts";
 import { type Fleet, HANDOVER, type HostOptions, Lists, type Member, testBoth, testWithoutStore } from "./fleet.ts";
 
 const numbers = (count: number, first = 0) => Array.from({ length: count }, (_, at) => `${first + at}`);
@@ -229,7 +229,51 @@ testWithoutStore("tells that no next owner has confirmed are dead letters, and n
   const lost = letters.map(({ message }) => Reflect.get(message, "item"));
   assertLess(handled(fleet).length, 60);
   assertEquals([...handled(fleet), ...lost], numbers(100));
+  assertEquals(new Set(letters.map(({ reason }) => reason)), new Set(["stopped"]));
   assertStringIncludes(fleet.logged("tells-dropped"), "its key moved before it was handled");
+});
+
+testWithoutStore('tells whose confirmation is lost are handled once, and reported as "abandoned"', async (fleet) => {
+  const { old } = await startBacklog(fleet, 100);
+  const letters = recordDeadLetters(old);
+  await fleet.start("new", {});
+  fleet.sim.setDelay([20, 20]);
+  const closed = old.entities.close();
+  await fleet.sim.until(() => fleet.lives.length === 2);
+  fleet.sim.partition(["old"], ["new"]);
+  await fleet.sim.run(closed);
+  await fleet.sim.advance(5_000);
+  assertEquals(handled(fleet), numbers(100));
+  assertEquals(new Set(letters.map(({ reason }) => reason)), new Set(["abandoned"]));
+});
+
+testWithoutStore("a host reports the tells that only pass through it, if nobody takes them", async (fleet) => {
+  const { old } = await startBacklog(fleet, 100);
+  const second = await fleet.start("second", {});
+  const events = Array.fromAsync(second.entities.events);
+  old.entities.close();
+  await fleet.sim.advance(1_000);
+  await fleet.start("third", {});
+  const closed = second.entities.close();
+  await fleet.sim.advance(3_900);
+  fleet.sim.pause("third", 20_000);
+  await fleet.sim.run(closed);
+  const failures = (await fleet.sim.run(events)).filter(({ kind }) => kind === "delivery-failed");
+  assertEquals(failures.length, 100 - handled(fleet).length);
+});
+
+testWithoutStore("a moved tell that the next host cannot decode is a dead letter there", async (fleet) => {
+  class Price {}
+  const { old } = await startBacklog(fleet, 60);
+  const decode = () => fleet.lives[0]!.hasEnded ? JSON.parse("not a price") : new Price();
+  registerClass("PriceOfAMovedTell", Price, { encode: () => 0, decode });
+  old.entities.at(Lists, "a").doSend({ type: "add", item: "unknown", price: new Price() } as never);
+  tell(old.entities.at(Lists, "a")).add({ item: "60" });
+  const letters = recordDeadLetters(await fleet.start("new", {}));
+  await fleet.sim.run(old.entities.close());
+  await fleet.sim.advance(5_000);
+  assertEquals(handled(fleet), numbers(61));
+  assertEquals(letters.map(({ message }) => message), [{ type: "add" }]);
 });
 
 testWithoutStore("a moved tell whose size cannot be measured is a dead letter of the next actor", async (fleet) => {
