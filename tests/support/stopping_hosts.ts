@@ -53,7 +53,7 @@ export class Ledger extends DurableMethodActor<{ count: number }> {
   /** Runs a job again and again, from a stored timer. */
   async poll({ job }: Job, ctx: DurableContextOf<Ledger>): Promise<void> {
     await this.run({ job });
-    ctx.runLater(50, { type: "poll", job });
+    ctx.runLater(0, { type: "poll", job });
   }
 
   add({ count }: { count: number }): number {

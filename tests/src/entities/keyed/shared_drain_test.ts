@@ -4,7 +4,7 @@ import { assertEquals, assertLess } from "@std/assert";
 import { ask, LateReply, tell } from "../../../../mod.ts";
 import { Entities, workflow } from "../../../../src/durable/mod.ts";
 import { test } from "../../../support/pure.ts";
-import { type Host, Hosts, Ledgers, Runners } from "../../../support/stopping_hosts.ts";
+import { type Host, Hosts, type Job, Ledgers, Runners } from "../../../support/stopping_hosts.ts";
 
 const book = ({ entities }: Host) => ask(entities.at(Ledgers, "all")).add({ count: 1 });
 
@@ -56,7 +56,7 @@ for (const isNode of [false, true]) {
 
   test(`shutdown() stores what the hook of an ordinary actor saves, also through a key, ${where}`, async () => {
     using hosts = new Hosts();
-    const host = await hosts.start("a", { isNode, stopped: book });
+    const host = await hosts.start("a", { isNode, stopped: (host) => host.sleep(500).then(() => book(host)) });
     host.spawn(() => host.sleep(100).then(() => book(host)));
     host.spawn(() => ask(host.entities.at(Runners, "cart")).next());
     await hosts.sim.advance(100);
@@ -69,7 +69,7 @@ for (const isNode of [false, true]) {
     const host = await hosts.start("a", { isNode });
     const database = host.spawn(() => host.sleep(1_000));
     let failures = 0;
-    const query = hosts.job(() => ask(database).next().catch(() => failures++));
+    const query = hosts.job(() => host.sleep(50).then(() => ask(database).next()).catch(() => failures++));
     await hosts.sim.run(ask(host.entities.at(Ledgers, "poller")).poll(query));
     await hosts.sim.advance(20);
     const ms = await hosts.durationOf(host.system.shutdown());
@@ -130,6 +130,22 @@ test("shutdown() does not let outside traffic or a long poll delay the hooks of 
   const beganAt = hosts.sim.now;
   await hosts.durationOf(system.shutdown());
   assertEquals(savedAt.filter((at) => at - beganAt < 1_000).length, 3);
+});
+
+test("shutdown() is not delayed by stored timers or outside calls that keep durable actors busy", async () => {
+  using hosts = new Hosts();
+  const host = await hosts.start("a");
+  const { entities, system } = host;
+  const call = async (key: string, job: Job): Promise<void> => {
+    for (;;) await ask(entities.at(Ledgers, key)).run(job);
+  };
+  for (const ms of [101, 103, 107]) {
+    const job = hosts.job(() => host.sleep(ms));
+    call(`called ${ms}`, job).catch(String);
+    tell(entities.at(Ledgers, `polling ${ms}`)).poll(job);
+  }
+  await hosts.sim.advance(550);
+  assertLess(await hosts.durationOf(system.shutdown()), 1_000);
 });
 
 test("shutdown() leaves idle keys half of the timeout beside the long backlog of another key", async () => {
