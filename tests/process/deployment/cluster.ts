@@ -107,6 +107,10 @@ export class ProcessCluster implements AsyncDisposable {
       await checkOut(commit, root, []);
     }
     const { exports, imports, scopes } = JSON.parse(await Deno.readTextFile(`${root}deno.json`));
+    // Unlike `deno.json`, an import map needs an entry of its own for the files of a package.
+    for (const [name, to] of Object.entries<string>(imports)) {
+      if (to.startsWith("npm:")) imports[`${name}/`] = `npm:/${to.slice(4)}/`;
+    }
     const urlOf = (path: string) => pathToFileURL(root + path).href;
     for (const [entry, path] of Object.entries<string>(exports)) {
       imports[`@cinema/cinema${entry.slice(1)}`] = urlOf(path);
