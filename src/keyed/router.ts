@@ -73,7 +73,7 @@ export interface KeyedRouter extends OperationRoutes, RouterStages {
 /** A router's part in each stage of a close; see `entities/keyed/closing.ts`. Undefined means that nothing waits. */
 export interface RouterStages {
   /** Orders the closes of a kind's hosts; undefined without a cluster. */
-  readonly turn?: { announce(): void; wait(): Promise<void> | undefined } | undefined;
+  readonly turn?: { wait(): Promise<void> | undefined; pass(): undefined };
   /** Stops the projections and the other background tasks. */
   stopTasks?(): Promise<unknown> | undefined;
   /** Begins to move the actors by key, and returns those that stay. It may be called again. */

@@ -1,86 +1,114 @@
 /**
- * If all hosts of a kind close at once, the one with the greatest id closes last. So the others have a successor, as in
- * a rolling deployment, and their work and hooks can still call the kind.
+ * If all hosts of a kind close at once, one closes last. So the others have a successor, as in a rolling deployment,
+ * and their work and hooks can still call the kind.
  *
- * Each node announces its close. A node goes on at once if a host with a greater id has announced none, because that
- * host will hear of this close before its own. Any other node first pauses, to hear who else has got a signal.
+ * A closing node asks the other hosts for their standing, and goes on once each of its kinds has a host that stays
+ * longer. Otherwise it is the last, and waits for all nodes that close. It need not ask if each kind has a host with a
+ * greater id, because the greatest one always asks. But a node that was asked may be relied on, so it asks too.
  * @module
  */
 
+import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
 import { runtimeOf } from "../../actor/system.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { watchFrozenTime } from "../../base/waiting/frozen_time.ts";
 import { WAIT_SHARE } from "../../base/waiting/stop_deadline.ts";
 import type { Sharding } from "./sharding.ts";
 
-/** What a closing node offers. No kind can have this name. */
-const CLOSING = "/closing";
+/** The pause before each question of a last host. Within the first, its callers may get the same signal. */
+const POLL_MS = 80;
 
-/** How long the news takes that another node has got the same signal. */
-const NEWS_MS = 100;
+/** How long an answer may take. A silent node counts as open. */
+const ANSWER_MS = 1_000;
+
+/** How far a node's close has come. A `"finishing"` node has not reached its turn, and a `"leaving"` one is past it. */
+export type Standing = "open" | "finishing" | "last" | "leaving" | "closed";
+
+type Standings = ReadonlyMap<string, Standing>;
 
 /** A node's place among the nodes that close at the same time. */
 export class CloseTurn {
   readonly #sharding: Sharding;
-  #announcedAt = 0;
-  /** Whether a test has stopped advancing the clock. */
-  #isFrozen = false;
+  #place: "last" | "leaving" | undefined;
+  #wasAsked = false;
 
   constructor(sharding: Sharding) {
     this.#sharding = sharding;
   }
 
-  /** Tells the other nodes that this one closes. */
-  announce(): void {
-    const { peers, context: { clock } } = this.#sharding;
-    this.#announcedAt = clock.now();
-    peers.offer(CLOSING, 1);
-    peers.spread?.();
+  /** Answers the question of a closing node. */
+  answer(): Standing {
+    this.#wasAsked = true;
+    return this.#place ?? (this.#sharding.context.deadline.isSet ? "finishing" : "open");
   }
 
-  /**
-   * Waits while other nodes close and need this one as the last host of a kind, for at most half of the timeout.
-   * Returns undefined if this node cannot be the last.
-   */
+  /** Goes on without a wait. */
+  pass(): undefined {
+    this.#place = "leaving";
+  }
+
+  /** Waits while other closing nodes need this one, for at most half of the timeout. Returns undefined if none can. */
   wait(): Promise<void> | undefined {
-    const { peers, hosted } = this.#sharding;
-    const closing = peers.hosts(CLOSING);
-    const staysLonger = (node: string) => node > peers.self && !closing.has(node);
-    const mayBeLast = hosted.keys().some((kind) => !peers.hosts(kind).keys().some(staysLonger));
-    return mayBeLast && peers.members().length > 1 ? this.#waitWhileNeeded() : undefined;
+    const { peers, context: { deadline, system } } = this.#sharding;
+    const mustAsk = !this.#hasHostOfEachKind((node) => node > peers.self && !this.#wasAsked);
+    if (!mustAsk || peers.members().length <= 1 || deadline.work.leftMs(WAIT_SHARE) === 0) return this.pass();
+    const over = Promise.withResolvers<void>();
+    const abort = new AbortController();
+    deadline.work.at(WAIT_SHARE, over.resolve);
+    // A test may never advance its clock.
+    const stopWatching = watchFrozenTime(runtimeOf(system), () => over.resolve());
+    return Promise.race([this.#waitWhileNeeded(abort.signal, over.promise), over.promise]).finally(() => {
+      this.pass();
+      stopWatching();
+      abort.abort();
+    });
   }
 
-  async #waitWhileNeeded(): Promise<void> {
-    const { peers, context: { clock, deadline } } = this.#sharding;
-    await this.#pause(this.#announcedAt + NEWS_MS - clock.now());
-    while (!this.#isFrozen && deadline.work.leftMs(WAIT_SHARE) > 0 && this.#isNeeded()) {
+  async #waitWhileNeeded(signal: AbortSignal, over: Promise<void>): Promise<void> {
+    const { peers, hosted, context: { clock } } = this.#sharding;
+    const hosts = new Set(hosted.keys().flatMap((kind) => peers.hosts(kind).keys()));
+    let standings = await this.#askAll([...hosts], signal);
+    while (!this.#hasSuccessors(standings) && !signal.aborted) {
+      this.#place = "last";
+      await waitAtMost(clock, POLL_MS, over);
+      standings = await this.#askAll(peers.members(), signal);
       // The last hosts of two kinds must not wait for each other.
-      if (peers.hosts(CLOSING).has(peers.self)) {
-        peers.withdraw(CLOSING);
-        peers.spread?.();
-      }
-      await this.#pause(NEWS_MS);
+      if (!standings.values().some((standing) => standing === "finishing" || standing === "leaving")) return;
     }
   }
 
-  /** Whether another node closes, and all other hosts of one of this node's kinds close before it. */
-  #isNeeded(): boolean {
-    const { peers, hosted } = this.#sharding;
-    const closing = peers.hosts(CLOSING);
-    if (closing.keys().every((node) => node === peers.self)) return false;
-    const closesNoLater = (node: string) => node === peers.self || (node < peers.self && closing.has(node));
-    return hosted.keys().some((kind) => peers.hosts(kind).keys().every(closesNoLater));
+  /** Resolves when all other `nodes` have answered, or enough of them to know that each kind has a successor. */
+  async #askAll(nodes: readonly string[], signal: AbortSignal): Promise<Standings> {
+    const standings = new Map<string, Standing>();
+    const enough = Promise.withResolvers<void>();
+    const answers = nodes.filter((node) => node !== this.#sharding.peers.self).map(async (node) => {
+      standings.set(node, await this.#ask(node, signal));
+      if (this.#hasSuccessors(standings)) enough.resolve();
+    });
+    await Promise.race([Promise.all(answers), enough.promise]);
+    return standings;
   }
 
-  async #pause(ms: number): Promise<void> {
-    const { clock, deadline, system } = this.#sharding.context;
-    const pauseMs = Math.min(ms, deadline.work.leftMs(WAIT_SHARE));
-    if (pauseMs <= 0) return;
-    const frozen = Promise.withResolvers<void>();
-    const stopWatching = watchFrozenTime(runtimeOf(system), () => {
-      this.#isFrozen = true;
-      frozen.resolve();
+  async #ask(node: string, signal: AbortSignal): Promise<Standing> {
+    const options = { timeout: ANSWER_MS, signal, about: { target: node, messageType: "standing" } };
+    try {
+      const response = await this.#sharding.peers.ask(node, { type: "standing" }, options);
+      return response.kind === "reply" ? response.value as Standing : "open";
+    } catch (error) {
+      return error instanceof AskTimeoutError ? "open" : "closed";
+    }
+  }
+
+  /** Of two nodes that are both finishing, the one with the greater id stays longer. */
+  #hasSuccessors(standings: Standings): boolean {
+    return this.#hasHostOfEachKind((node) => {
+      const standing = standings.get(node);
+      return standing === "finishing" ? node > this.#sharding.peers.self : standing === "open" || standing === "last";
     });
-    await waitAtMost(clock, pauseMs, frozen.promise).finally(stopWatching);
+  }
+
+  #hasHostOfEachKind(matches: (node: string) => boolean): boolean {
+    const { peers, hosted } = this.#sharding;
+    return hosted.keys().every((kind) => peers.hosts(kind).keys().some(matches));
   }
 }

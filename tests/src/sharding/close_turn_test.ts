@@ -16,8 +16,16 @@ async function keyOn({ sim }: Hosts, { entities }: Host, node: string): Promise<
   }
 }
 
-for (const signalsAt of [[0, 0, 0], [0, 50, 99], [99, 50, 0], [150, 150, 0], [600, 300, 0]]) {
-  test(`accepted orders reach the stock if all nodes shut down, after ${signalsAt} ms`, async () => {
+for (
+  const { signalsAt, delayMs } of [
+    { signalsAt: [0, 0, 0], delayMs: 1 },
+    { signalsAt: [0, 50, 99], delayMs: 1 },
+    { signalsAt: [600, 300, 0], delayMs: 1 },
+    { signalsAt: [120, 120, 0], delayMs: 150 },
+    { signalsAt: [200, 100, 0], delayMs: 150 },
+  ]
+) {
+  test(`orders reach the stock if all nodes shut down after ${signalsAt} ms, ${delayMs} ms apart`, async () => {
     using hosts = new Hosts();
     const nodes = await hosts.startNodes(NAMES, { hasStore: false });
     let booked = 0;
@@ -28,19 +36,30 @@ for (const signalsAt of [[0, 0, 0], [0, 50, 99], [99, 50, 0], [150, 150, 0], [60
     });
     for (let n = 0; n < 12; n++) tell(nodes[0]!.entities.at(Runners, `${n}`)).run(order);
     await hosts.sim.advance(200);
+    hosts.sim.setDelay([delayMs, delayMs]);
     const stops = nodes.map((host, index) => host.sleep(signalsAt[index]!).then(() => host.system.shutdown()));
     await hosts.durationOf(Promise.all(stops));
     assertEquals(booked, 12);
   });
 }
 
-test("only a host that may be the last pauses its shutdown, for a tenth of a second", async () => {
+test("a shutdown without work takes under a tenth of a second, also on the last host", async () => {
   using hosts = new Hosts();
-  const [a, , c] = await hosts.startNodes(NAMES, { hasStore: false });
-  const tenthsOf = async ({ system }: Host) => Math.floor(await hosts.durationOf(system.shutdown()) / 100);
-  const first = await tenthsOf(a!);
+  const nodes = await hosts.startNodes(NAMES, { hasStore: false });
+  for (const { system } of nodes.toReversed()) assertLess(await hosts.durationOf(system.shutdown()), 100);
+  assertEquals(hosts.log, []);
+});
+
+test("the only host of a kind waits for a caller that gets the same signal", async () => {
+  using hosts = new Hosts();
+  const [caller, host] = await hosts.startNodes(["a", "b"], { hasStore: false }) as [Host, Host];
+  const Stocks = entity<Runner>("stock");
+  host.entities.hostInMemory(Stocks, () => host.make());
   await hosts.sim.advance(2_000);
-  assertEquals({ first, greatest: await tenthsOf(c!) }, { first: 0, greatest: 1 });
+  const order = hosts.job(() => caller.sleep(1_000).then(() => ask(caller.entities.at(Stocks, "tea")).next()));
+  const reply = ask(caller.spawn()).run(order);
+  await hosts.durationOf(Promise.all([host.system.shutdown(), caller.sleep(50).then(() => caller.system.shutdown())]));
+  assertEquals(await reply, 1);
 });
 
 test("the last hosts of two kinds do not wait for each other", async () => {
