@@ -19,6 +19,7 @@ const RUNS_MAX = 10_000;
 
 /** A stored tell that has been passed to its actor. */
 interface TellRun {
+  readonly entityId: string;
   readonly result: Promise<unknown>;
   /** Whether its handler has been called. */
   hasBegun(): boolean;
@@ -80,6 +81,11 @@ export class StoredTellRuns {
     }
   }
 
+  /** Whether a stored tell waits in the mailbox of a key. */
+  hasQueued(entityId: string): boolean {
+    return this.#runs.values().some((run) => run.entityId === entityId && !run.hasBegun());
+  }
+
   /** Takes back the queued tells that no delivery waits for. Call it before the actors drain. */
   close(): void {
     this.#isClosed = true;
@@ -90,12 +96,13 @@ export class StoredTellRuns {
     }
   }
 
-  #start({ name, send }: TellDelivery, { admitted = () => {} }: EntitySendOptions): TellRun {
+  #start({ name, entityId, send }: TellDelivery, { admitted = () => {} }: EntitySendOptions): TellRun {
     let ask: OpenAsk | undefined;
     const stop = new AbortController();
     const result = send({ timeout: Infinity, signal: stop.signal, admitted, opened: (opened) => ask = opened });
     result.catch(ignore("The next delivery gets the error"));
     const run = {
+      entityId,
       result,
       hasBegun: () => ask?.hasBegun ?? false,
       cancel: (why: unknown) => stop.abort(why),

@@ -2,7 +2,17 @@
 
 import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
 import { ask, MethodActor, registerClass, type SystemEvent, tell } from "../../../../mod.ts";
-import { type Fleet, HANDOVER, type HostOptions, Lists, type Member, testBoth, testWithoutStore } from "./fleet.ts";
+import { type DurableContext, DurableMethodActor, entity } from "../../../../src/durable/mod.ts";
+import {
+  type Fleet,
+  HANDOVER,
+  type HostOptions,
+  Lists,
+  type Member,
+  testBoth,
+  testWithoutStore,
+  testWithStore,
+} from "./fleet.ts";
 
 const numbers = (count: number, first = 0) => Array.from({ length: count }, (_, at) => `${first + at}`);
 
@@ -285,3 +295,29 @@ testWithoutStore("a moved tell whose size cannot be measured is a dead letter of
   assertEquals(handled(fleet), numbers(69));
   assertEquals(letters.map(({ reason }) => reason), ["refused"]);
 });
+
+class Sender extends DurableMethodActor<object> {
+  send({ item }: { item: string }, ctx: DurableContext): void {
+    ctx.tell(Lists, "a", { type: "add", item });
+  }
+}
+const Senders = entity<Sender>("sender");
+
+for (const [backlog, isLastInMove] of [[60, true], [120, false]] as const) {
+  testWithStore(`the stored tells behind ${backlog} other tells keep their order in a move`, async (fleet) => {
+    const { web, old, list } = await startBacklog(fleet, backlog);
+    web.entities.host(Senders, () => new Sender({}));
+    const store = (item: string) => fleet.sim.run(ask(web.entities.at(Senders, "a")).send({ item }));
+    await store("first");
+    await fleet.sim.advance(100);
+    await fleet.sim.run(tell(list).add({ item: "plain" }));
+    if (!isLastInMove) await store("second");
+    await fleet.start("new", {});
+    const closed = old.entities.close();
+    await fleet.sim.advance(2_000);
+    if (isLastInMove) await store("second");
+    await fleet.sim.run(closed);
+    await fleet.sim.advance(10_000);
+    assertEquals(handled(fleet).filter((item) => item === "first" || item === "second"), ["first", "second"]);
+  });
+}
