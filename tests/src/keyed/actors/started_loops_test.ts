@@ -85,6 +85,15 @@ const resumed: Record<string, Life> = {
   "one of two timers of started fails": { started: both(later(10, fail), later(60_000, nothing)) },
   "a pipe of started rejects beside its timer": { started: both(failingPipe, later(60_000, nothing)) },
   "a timer of started fails beside its stream": { started: both(openStream, later(10, fail)) },
+  "a pipe of started rejects while its loop's handler runs": {
+    started: both(failingPipe, later(5, (ctx) => ctx.sleep(100).then(() => later(60_000, nothing)(ctx)))),
+  },
+  "a tick fails after it has replaced its interval with a timer": {
+    started(ctx) {
+      const cancel = (): void => interval.cancel();
+      const interval = ctx.runInterval(10, run(both(both(cancel, later(60_000, nothing)), fail)));
+    },
+  },
   "a tick of an interval fails": { started: (ctx) => ctx.runInterval(1_000, run(fail)) },
   "a loop fails under an explicit resume": { started: later(10, fail), strategy: SupervisorStrategy.resume },
 };
