@@ -13,7 +13,7 @@ import {
   Rejection,
   SupervisorStrategy,
 } from "../../../mod.ts";
-import { hash, rendezvous } from "../../../src/base/data/rendezvous.ts";
+import { hash, rendezvous, RendezvousTable } from "../../../src/base/data/rendezvous.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { runtimeOf } from "../../../src/actor/system.ts";
 import { Desk, type DeskMessage, Gates, type Note } from "../../support/desk.ts";
@@ -153,6 +153,25 @@ Deno.test("a keyed pool gives pools of unnamed workers the same keys when they a
   assertEquals(await places(), await places());
 });
 
+Deno.test("a keyed pool moves only a removed group's keys, although its nested pools are created again", async () => {
+  await using system = new ActorSystem();
+  const workers = [1, 2, 3, 4].map(() => system.spawn(() => new Visits()));
+  const before = await ownersIn(workers.map((worker) => pool([worker])));
+  const after = await ownersIn(workers.slice(1).map((worker) => pool([worker])));
+  assertEquals(new Set(before.filter((id, n) => id !== after[n])), new Set([workers[0]!.id]));
+});
+
+Deno.test("a worker that returns to a keyed pool beside its stand-in moves no key between the others", async () => {
+  await using system = new ActorSystem();
+  const [first, absent, third, standIn] = [1, 2, 3, 4].map(() => system.spawn(() => new Visits()));
+  await ownersIn([first!, absent!, third!]);
+  const before = await ownersIn([first!, third!, standIn!]);
+  const all = [first!, absent!, third!, standIn!];
+  const after = await ownersIn(all);
+  assertEquals(new Set(after.filter((id, n) => id !== before[n])), new Set([absent!.id]));
+  assertEquals(await ownersIn(all.toReversed()), after);
+});
+
 Deno.test("nested keyed pools use all workers, and so does a keyed pool of addresses with one id", async () => {
   await using system = new ActorSystem();
   const spawnFour = () => [1, 2, 3, 4].map(() => system.spawn(() => new Visits()));
@@ -200,9 +219,11 @@ Deno.test("a new local pool for each message uses all workers in turn", async ()
 
 Deno.test("rendezvous() maps a key to the name with the highest hash of both, as released nodes do", () => {
   const names = Array.from({ length: 256 }, (_, n) => `${n}`);
+  const table = new RendezvousTable(names, String);
   for (const key of ["", "\0", "Zoë 🎬", ...names.map((name) => `user-${name}`)]) {
     const scores = names.map((name) => hash(`${name}\0${key}`));
-    assertEquals(rendezvous(key, names, String), names[scores.indexOf(Math.max(...scores))]);
+    const best = names[scores.indexOf(Math.max(...scores))];
+    assertEquals({ once: rendezvous(key, names, String), ofTable: table.choose(key) }, { once: best, ofTable: best });
   }
 });
 

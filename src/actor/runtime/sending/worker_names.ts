@@ -14,43 +14,67 @@ import { cellOf } from "./sending.ts";
 
 type WorkerRef = ActorRef<AnyMessage> & Partial<Loaded>;
 
-/** The names of the local workers that have a generated id. Each got its name in its first pool. */
-const namesByPlace: WeakMap<WorkerRef, string> = new WeakMap();
+/** What stands for the id of a local worker, if a part of that id is generated. */
+interface Place {
+  /** The worker's id without its generated names. */
+  readonly givenId: string;
+  /** `givenId` and a number; empty until the worker's first pool. */
+  name: string;
+  /** Orders the places by when they got their name. */
+  serial: number;
+}
+
+const placesOfActors: WeakMap<Cell, Place> = new WeakMap();
+/** A nested pool is known by its first actor, because a program may create that pool again. */
+const placesOfPools: WeakMap<Cell, Place> = new WeakMap();
+let lastSerial = 0;
 
 /** Names each worker by its id. If a part of the id is generated, the worker's place in its first pool replaces it. */
 export function namedWorkers(refs: readonly WorkerRef[]): PoolWorker[] {
-  assignPlaces(refs);
+  const own = refs.map(placeOf);
+  nameDistinctly(own.filter((place) => place !== undefined));
   const counts = new Map<string, number>();
-  return refs.map((ref) => {
-    const name = `${namesByPlace.get(ref) ?? ref.id} ${ref["~member"] ?? ""}`;
+  return refs.map((ref, index) => {
+    const name = `${own[index]?.name ?? ref.id} ${ref["~member"] ?? ""}`;
     const namesakes = counts.get(name) ?? 0;
     counts.set(name, namesakes + 1);
     return { name: `${name} ${namesakes}`, ref };
   });
 }
 
-/** Gives each new worker the first free place, so that a replacement takes the keys of its predecessor. */
-function assignPlaces(refs: readonly WorkerRef[]): void {
-  const taken = new Set(refs.map((ref) => namesByPlace.get(ref)));
-  const nextPlaces = new Map<string, number>();
-  for (const ref of refs) {
-    const givenId = namesByPlace.has(ref) ? undefined : withoutGeneratedNames(ref);
-    if (givenId === undefined) continue;
-    let place = nextPlaces.get(givenId) ?? 0;
-    while (taken.has(`${givenId} ${place}`)) place++;
-    namesByPlace.set(ref, `${givenId} ${place}`);
-    nextPlaces.set(givenId, place + 1);
+/**
+ * Gives each new worker the first free number, so that a replacement takes the keys of its predecessor. If two workers
+ * from different pools have the same number, the one that got it first counts as new.
+ */
+function nameDistinctly(inPool: readonly Place[]): void {
+  const holders = new Map<string, Place>();
+  for (const place of inPool) {
+    if (place.serial > (holders.get(place.name)?.serial ?? 0)) holders.set(place.name, place);
+  }
+  const nextNumbers = new Map<string, number>();
+  for (const place of inPool) {
+    if (holders.get(place.name) === place) continue;
+    let number = nextNumbers.get(place.givenId) ?? 0;
+    while (holders.has(`${place.givenId} ${number}`)) number++;
+    nextNumbers.set(place.givenId, number);
+    place.name = `${place.givenId} ${number}`;
+    place.serial = ++lastSerial;
+    holders.set(place.name, place);
   }
 }
 
-/** The id of a local actor or pool without its generated names; undefined if it has none, or is not local. */
-function withoutGeneratedNames(ref: WorkerRef): string | undefined {
+/** Undefined for a worker that is not local, or whose id the program has given in full. */
+function placeOf(ref: WorkerRef): Place | undefined {
   const cell = cellOf(ref);
   const first = cell ?? PoolAddr.cellsOf(ref)[0];
   if (first === undefined) return undefined;
   const path = givenPath(first);
   if (path === first.id) return undefined;
-  return cell === undefined ? `pool of ${path}` : path;
+  const known = cell === undefined ? placesOfPools : placesOfActors;
+  if (!known.has(first)) {
+    known.set(first, { givenId: cell === undefined ? `pool of ${path}` : path, name: "", serial: 0 });
+  }
+  return known.get(first);
 }
 
 function givenPath({ parent, options }: Cell): string {
