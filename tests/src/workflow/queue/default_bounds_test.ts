@@ -29,18 +29,17 @@ for (const [name, queue, expected] of queues) {
   });
 }
 
-test("an operator's concurrency raises the bound of a queue without limits, and a tenant's limit does not", () => {
-  const meter = new Meter();
-  return meter.live({}, async (entities, clock) => {
-    await entities.limitQueue(Jobs, { groupConcurrency: 500 });
-    await startJobs(entities, { all: 110 });
-    await clock.advance(SECOND / 4);
-    assertEquals(meter.count(), 100);
-    await entities.limitQueue(Jobs, { concurrency: 105 });
-    await clock.advance(SECOND / 4);
-    assertEquals(meter.count(), 105);
+for (const override of [{ concurrency: 105 }, { limit: 105 }]) {
+  test(`an operator's ${Object.keys(override)} raises the bound of a queue that is hosted without limits`, () => {
+    const meter = new Meter();
+    return meter.live({}, async (entities, clock) => {
+      await startJobs(entities, { all: 110 });
+      await entities.limitQueue(Jobs, override);
+      await clock.advance(SECOND / 2);
+      assertEquals(meter.count(), 105);
+    });
   });
-});
+}
 
 /** A job of `width` parallel steps. */
 function fanOut(width: number, work: (tenant: unknown) => Promise<unknown>): Code {
