@@ -22,11 +22,14 @@ export interface View {
 
 /**
  * Saves all views or none. It must ignore an `id` that it has saved before, as `on conflict do nothing` does, because a
- * batch is retried as a whole. If it throws a `Rejection`, the batch is halved without further attempts.
+ * batch is retried as a whole. Throw a `Rejection` for bad data, which halves the batch at once. Any other error is
+ * taken for an outage, and retried for 25 minutes first.
  */
 export type SaveViews = (views: readonly View[], signal: AbortSignal) => Promise<unknown>;
 
 const BATCH_SIZE = 50;
+/** A full batch must fit into a job's input, which has at most a million characters. */
+const VIEW_LENGTH_MAX = 10_000;
 const LONGEST_WAIT_MS = 1_000;
 /** Each batcher runs on one replica, so have a few for each. More of them take longer to fill a batch. */
 const BATCHERS = 4;
@@ -39,6 +42,7 @@ class Batcher extends DurableMethodActor<{ views: View[] }> {
     const waiting = this.state.views;
     if (waiting.length === 0) ctx.runLater(LONGEST_WAIT_MS, { type: "flush" });
     for (const view of views) {
+      if (JSON.stringify(view).length > VIEW_LENGTH_MAX) throw new Rejection(`The view ${view.id} is too large`);
       waiting.push(view);
       if (waiting.length === BATCH_SIZE) this.flush({}, ctx);
     }
@@ -66,13 +70,16 @@ export function hostBatches(entities: Entities, save: SaveViews): void {
       await start(Batches, `${key}/2`, views.slice(half));
     }
   }, {
-    steps: { tries: 5, timeout: 30_000 },
+    steps: { tries: 30, timeout: 30_000 },
     queue: { concurrency: 10 },
     keep: { done: DAY_MS, undone: 30 * DAY_MS },
   });
 }
 
-/** Resolves once the views are stored. After an error, call it again: `save` ignores the ids that it has seen. */
+/**
+ * Resolves once the views are stored. If one is too large, a `Rejection` refuses them all. After any other error, call
+ * it again: `save` ignores the ids that it has seen.
+ */
 export function addViews(entities: Entities, views: readonly View[]): Promise<void> {
   const batcher = entities.at(Batchers, `${Math.floor(Math.random() * BATCHERS)}`);
   return ask(batcher).add({ views });

@@ -1,6 +1,6 @@
 // The example of short work in batches, through bad items, outages and crashes.
 
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { addViews, Batches, hostBatches, type View } from "../../examples/batches.ts";
 import { Rejection } from "../../mod.ts";
 import { Entities, MemoryStore } from "../../src/durable/mod.ts";
@@ -14,11 +14,9 @@ const viewsUpTo = (length: number): View[] => Array.from({ length }, (_, n) => (
 class Table {
   readonly ids = new Set<string>();
   readonly savedSizes: number[] = [];
-  attempts = 0;
   errorOf: (view: View) => Error | undefined = () => undefined;
 
   readonly save = (views: readonly View[]): Promise<void> => {
-    this.attempts++;
     const error = views.map(this.errorOf).find(Boolean);
     if (error !== undefined) return Promise.reject(error);
     for (const { id } of views) this.ids.add(id);
@@ -50,18 +48,28 @@ for (const error of [new Rejection("A bad view"), new Error("A bad view")]) {
     live(async (table, entities, advance) => {
       table.errorOf = ({ id }) => id === "17" ? error : undefined;
       await addViews(entities, viewsUpTo(50));
-      await advance(600_000);
+      await advance(4 * 3_600_000);
       const failed = await Array.fromAsync(entities.list(Batches, { status: "undone" }));
       const saved = table.savedSizes.reduce((sum, size) => sum + size);
       assertEquals({ saved, ids: table.ids.size, failed: failed.length }, { saved: 49, ids: 49, failed: 1 });
     }));
 }
 
-Deno.test("a short outage does not split a batch", () =>
+Deno.test("an outage of twenty minutes does not split a batch", () =>
   live(async (table, entities, advance) => {
-    table.errorOf = () => table.attempts < 3 ? new Error("The database is down") : undefined;
+    table.errorOf = () => new Error("The database is down");
     await addViews(entities, viewsUpTo(50));
+    await advance(20 * 60_000);
+    table.errorOf = () => undefined;
     await advance(60_000);
+    assertEquals(table.savedSizes, [50]);
+  }));
+
+Deno.test("a view that is too large is refused, and a batch of the largest views is saved", () =>
+  live(async (table, entities, advance) => {
+    await assertRejects(() => addViews(entities, [{ id: "huge", page: "x".repeat(10_000) }]), Rejection, "too large");
+    await addViews(entities, viewsUpTo(50).map(({ id }) => ({ id, page: "x".repeat(9_970) })));
+    await advance(2_000);
     assertEquals(table.savedSizes, [50]);
   }));
 
