@@ -65,6 +65,8 @@ export async function stopAll(
   const lastClosed = closeEntities(runtime, deadline.leftMs(), false);
   if (lastClosed !== undefined) await Promise.race([lastClosed, frozen.promise]);
   stopWatching?.();
+  // Test runners report a pending promise as a leak.
+  frozen.resolve();
 }
 
 /** Closes the entities of a system, or shortens their timeout. Returns undefined if none are open. */
