@@ -139,9 +139,9 @@ export const ADMIN_CHECKS: readonly Check[] = [
 
       await enter(world, "workflows?kind=payment&status=undone");
       await page.getByRole("button", { name: "Rerun all" }).click();
-      await dialog.getByRole("button", { name: "Rerun 3 workflows" }).click();
-      await dialog.getByText("Finished: 2 changed, 1 failed").waitFor();
-      await dialog.getByText('its fork "b-fork" has taken over').waitFor();
+      await dialog.getByText("1 left out (a fork has taken over its work): b").waitFor();
+      await dialog.getByRole("button", { name: "Rerun 2 workflows" }).click();
+      await dialog.getByText("Finished: 2 changed.").waitFor();
       for (const key of ["a", "b-fork", "c", "d"]) await entities.at(Payments, key).result();
       assertEquals(charged.sort().join(""), "aabccdd");
     },
@@ -238,7 +238,7 @@ export const ADMIN_CHECKS: readonly Check[] = [
       await dialog.getByLabel("To").fill("2026-01-03 12:00");
       await dialog.getByRole("button", { name: "Show the times" }).click();
       await dialog.getByRole("button", { name: "Backfill" }).click();
-      await page.getByText("Backfilling daily: the range has 3 scheduled times").waitFor();
+      await page.getByText("Backfilling 3 times of daily").waitFor();
       await page.getByRole("button", { name: "Trigger" }).click();
       await dialog.getByRole("button", { name: "Trigger" }).click();
       await page.goto(`${world.url}#/workflows?kind=report&status=done`);
