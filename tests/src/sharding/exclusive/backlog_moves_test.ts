@@ -135,6 +135,33 @@ testWithoutStore("a host goes on with its backlog if the next owner is silent", 
   assertEquals(handledBy(fleet), { old: numbers(70) });
 });
 
+testWithoutStore("a backlog stays if all hosts are closing", async (fleet) => {
+  const { old } = await startBacklog(fleet, 70);
+  const last = await fleet.start("new", {});
+  const closed = old.entities.close();
+  await fleet.sim.advance(1_000);
+  last.entities.close({ timeout: 6_000 });
+  await fleet.sim.run(closed);
+  assertEquals(handledBy(fleet), { old: numbers(70) });
+});
+
+testWithoutStore("a mailbox of asks is not cut at half of a close", async (fleet) => {
+  const { old, list } = await startBacklog(fleet, 0);
+  const asks = numbers(70).map((item) => ask(list).add({ item, ms: 100 }, { timeout: 60_000 }));
+  await fleet.sim.advance(100);
+  await fleet.start("new", {});
+  await fleet.sim.run(Promise.all([old.entities.close(), ...asks]));
+  assertEquals(handledBy(fleet), { old: numbers(70) });
+});
+
+testWithoutStore("tells move if a close has run out of time before its shards begin to move", async (fleet) => {
+  const { old } = await startBacklog(fleet, 150);
+  await fleet.start("new", {});
+  await fleet.sim.run(old.system.shutdown({ timeout: 300 }));
+  await fleet.sim.advance(20_000);
+  assertEquals(handled(fleet).slice(-140), numbers(140, 10));
+});
+
 testWithoutStore("the tells behind a handler that hangs move", async (fleet) => {
   const { old, list } = await startBacklog(fleet, 0);
   tell(list).add({ item: "hung", ms: 60_000 });
@@ -173,13 +200,14 @@ testWithoutStore("an ask behind the moved tells is resent, unless a later tell h
 });
 
 testWithoutStore("a tell that has bounced does not fail an earlier ask", async (fleet) => {
-  const { old, list } = await startBacklog(fleet, 2, { capacity: 2, stopTimeout: 100 });
+  const { old, list } = await startBacklog(fleet, 0, { capacity: 2, stopTimeout: 1_000 });
+  tell(list).add({ item: "0", ms: 800 });
+  tell(list).add({ item: "1" });
   const asked = ask(list).add({ item: "2" });
-  const told = numbers(20, 3).map((item) => tell(list).add({ item }));
+  const told = tell(list).add({ item: "3" });
   await fleet.start("new", {});
-  await fleet.sim.run(Promise.all([old.entities.close(), asked, ...told]));
-  await fleet.sim.advance(1_000);
-  assertEquals(handled(fleet), numbers(23));
+  await fleet.sim.run(Promise.all([old.entities.close(), asked, told]));
+  assertEquals(handledBy(fleet), { old: ["0"], new: ["1", "2", "3"] });
 });
 
 testWithoutStore("tells of any size and text move through the smallest frames", async (fleet) => {

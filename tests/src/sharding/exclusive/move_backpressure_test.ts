@@ -12,11 +12,11 @@ const itemsOf = ({ lives }: Fleet) => lives.flatMap(({ items }) => items).filter
 const numbers = (count: number) => Array.from({ length: count }, (_, at) => `${at}`);
 
 /** Begins to move the key "a", whose old actor has `count` tells of 100 ms, to a host with a small mailbox. */
-async function beginMove(fleet: Fleet, count: number): Promise<Record<"web" | "next", Member>> {
+async function beginMove(fleet: Fleet, count: number, item = "old"): Promise<Record<"web" | "next", Member>> {
   const web = await fleet.start("web");
   const old = await fleet.start("old", {});
   const list = tell(web.entities.at(Lists, "a"));
-  await fleet.sim.run(Promise.all(numbers(count).map(() => list.add({ item: "old", ms: 100 }))));
+  await fleet.sim.run(Promise.all(numbers(count).map(() => list.add({ item, ms: 100 }))));
   const next = await fleet.start("new", SMALL);
   old.entities.close();
   await fleet.sim.advance(300);
@@ -73,6 +73,15 @@ testWithoutStore("a sender waits while the key moves through a host that closes 
   assertEquals(progress, { sent: CAPACITY });
 });
 
+testWithoutStore("a sender waits while the tells of the old actor cross a slow link", async (fleet) => {
+  const { next } = await beginMove(fleet, 60, "x".repeat(150_000));
+  const progress = feed(next, 100);
+  await fleet.sim.advance(4_500);
+  fleet.sim.setDelay([50, 50]);
+  await fleet.sim.advance(2_300);
+  assertEquals({ ...progress, hasStarted: fleet.lives.length > 1 }, { sent: CAPACITY, hasStarted: false });
+});
+
 for (const [when, afterMs] of [["its old actor drains", 0], ["it works through its moved tells", 5_500]] as const) {
   testWithoutStore(`the tells of a closing node reach a key while ${when}`, async (fleet) => {
     const { web } = await beginMove(fleet, 150);
@@ -108,6 +117,10 @@ class Feeder extends MethodActor {
   }
   async feed(): Promise<void> {
     for (let left = 50; left > 0; left--) await tell(this.#entities.at(Tables, "a")).row();
+  }
+  async feedList(_: object, ctx: ContextOf<Feeder>): Promise<void> {
+    await ctx.sleep(500);
+    for (const item of numbers(200)) await tell(this.#entities.at(Lists, "a")).add({ item, ms: 100 });
   }
   ticket(): void {}
 }
@@ -159,3 +172,19 @@ for (const asker of ["handler", "hook", "pipe"] as const) {
     assertEquals(outcomes, ["answered", "closed"]);
   });
 }
+
+testWithoutStore("the tells of a moving actor all reach a slow key before their node closes", async (fleet) => {
+  await fleet.start("web", SMALL);
+  async function startHost(name: string): Promise<Entities> {
+    const { entities } = await fleet.start(name);
+    entities.hostInMemory(Feeders, () => new Feeder(entities));
+    return entities;
+  }
+  const old = await startHost("old");
+  await fleet.sim.run(tell(old.at(Feeders, "a")).feedList());
+  const next = await startHost("new");
+  await fleet.sim.run(old.close());
+  await fleet.sim.run(tell(next.at(Lists, "a")).add({ item: "200" }));
+  await fleet.sim.advance(25_000);
+  assertEquals(itemsOf(fleet), numbers(201));
+});
