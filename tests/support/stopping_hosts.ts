@@ -3,9 +3,16 @@
  * @module
  */
 
-import { ActorSystem, type AddrOf, type ContextOf, type LogRecord, MethodActor } from "../../mod.ts";
+import { ActorSystem, type AddrOf, type ContextOf, type LogRecord, type MessagesOf, MethodActor } from "../../mod.ts";
 import { ClusterNode } from "../../cluster/mod.ts";
-import { type DurableContextOf, DurableMethodActor, Entities, entity, MemoryStore } from "../../src/durable/mod.ts";
+import {
+  type DurableContextOf,
+  DurableMethodActor,
+  Entities,
+  type Entity,
+  entity,
+  MemoryStore,
+} from "../../src/durable/mod.ts";
 import { Simulation } from "../../src/testing/mod.ts";
 import { recordLog } from "./recorded_log.ts";
 
@@ -62,8 +69,8 @@ export class Ledger extends DurableMethodActor<{ count: number }> {
   }
 }
 
-export const Runners = entity<Runner>("runner");
-export const Ledgers = entity<Ledger>("ledger");
+export const Runners: Entity<MessagesOf<Runner>> = entity<Runner>("runner");
+export const Ledgers: Entity<MessagesOf<Ledger>> = entity<Ledger>("ledger");
 
 /** One process. */
 export class Host {

@@ -3,21 +3,28 @@
  * @module
  */
 
-import { type AddrOf, ask, type ContextOf, LateReply, MethodActor, replyStream } from "@cinema/cinema";
-import { type DurableContextOf, DurableMethodActor, entity, workflow } from "@cinema/cinema/durable";
+import { type AddrOf, ask, type ContextOf, LateReply, type MessagesOf, MethodActor, replyStream } from "@cinema/cinema";
+import {
+  type DurableContextOf,
+  DurableMethodActor,
+  type Entity,
+  entity,
+  type Workflow,
+  workflow,
+} from "@cinema/cinema/durable";
 import type { App } from "./app.ts";
 import { nameOf, type Service, serviceOf, type Task } from "./program.ts";
 
-export const Ledgers = entity<Ledger>("ledger");
-export const Feeds = entity<Feed>("feed");
-export const Jobs = workflow<number, string[]>("job");
-export const LongJobs = workflow<number, void>("long");
+export const Ledgers: Entity<MessagesOf<Ledger>> = entity<Ledger>("ledger");
+export const Feeds: Entity<MessagesOf<Feed>> = entity<Feed>("feed");
+export const Jobs: Workflow<number, string[]> = workflow("job");
+export const LongJobs: Workflow<number, void> = workflow("long");
 
-export function workersOf(serviceId: number): ReturnType<typeof entity<Worker>> {
+export function workersOf(serviceId: number): Entity<MessagesOf<Worker>> {
   return entity<Worker>(`kind${serviceId}`);
 }
 
-export function ledgersOf(serviceId: number): typeof Ledgers {
+export function ledgersOf(serviceId: number): Entity<MessagesOf<Ledger>> {
   return entity<Ledger>(`kind${serviceId}`);
 }
 

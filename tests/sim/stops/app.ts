@@ -72,7 +72,7 @@ export class App {
   }
 
   /** Counts a task whose work is over, and makes its calls. */
-  async finish(task: Task, total: string[], send = (call: Task) => this.send(call)): Promise<string> {
+  async finish(task: Task, total: string[], send = (call: Task): Promise<string> => this.send(call)): Promise<string> {
     const { records } = this;
     records.mark(total, nameOf(records.program, task), task.id);
     const answers = [];

@@ -6,7 +6,7 @@
 import { SeededRandom } from "@cinema/cinema/testing";
 
 /** The keys of each kind. */
-export const KEYS = ["x", "y"];
+export const KEYS: readonly string[] = ["x", "y"];
 
 /** The time that all `stopped` hooks of a process need together. */
 const HOOKS_MS = 1_800;

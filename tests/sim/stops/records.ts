@@ -11,16 +11,16 @@ import { flatten, type Program, type Task } from "./program.ts";
 export class Records {
   readonly program: Program;
   readonly sim: Simulation;
-  readonly store = new MemoryStore();
+  readonly store: MemoryStore = new MemoryStore();
   readonly tasks: ReadonlyMap<number, Task>;
   /** The results by their names. */
-  readonly results = new Map<string, string>();
+  readonly results: Map<string, string> = new Map();
   /** The calls that have failed, which explain a difference. */
   readonly errors: string[] = [];
   /** All marks that were made. */
-  readonly marks = new Set<string>();
+  readonly marks: Set<string> = new Set();
   /** The totals that outlast a stop, by their owners. */
-  readonly reported = new Map<unknown, readonly string[]>();
+  readonly reported: Map<unknown, readonly string[]> = new Map();
   /** The task of each attempt of a step. */
   readonly stepRuns: number[] = [];
   /** How many times a task has yet to be done. */
