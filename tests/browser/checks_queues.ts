@@ -172,7 +172,7 @@ export const QUEUE_CHECKS: readonly Check[] = [
       await page.getByRole("dialog").getByLabel("From").fill("2024-01-01");
       await press(page.getByRole("dialog"), "Show the times");
       await confirm(page, "Backfill 3 times");
-      await page.getByText("the range has 3 scheduled times").waitFor();
+      await page.getByText("Backfilling 3 times of").waitFor();
       await page.unrouteAll({ behavior: "ignoreErrors" });
     },
   },
