@@ -1,25 +1,36 @@
 /**
  * Refuses new keys while the heap is nearly full, so that a flood of keys cannot end the process.
  *
- * The heap's figures include garbage, and V8 collects old garbage only when the old generation grows: at the latest
- * when that is halfway between the last live size and the limit. Two rules follow from this:
+ * The heap's figures include garbage, and V8 collects old garbage only when the old generation grows: it begins
+ * halfway between the last live size and the limit, and may finish as late as three quarters of the way. So:
  *
- * - Garbage alone does not fill the old generation to {@linkcode FULL_SHARE} while less than 70 % of it is live.
+ * - The heap counts as full only beyond what garbage can reach from the last live size that was seen.
  * - Actors that end in a full heap free nothing that can be measured, and refusals would never cause a collection. So
  *   new keys may take their places, until the heap has grown by more than it takes to cause one.
+ *
+ * All shares are of the old generation's limit.
  * @module
  */
 
 import { heapLimits, heapUsed, youngHeapUsed } from "../../base/platform/heap.ts";
 
-/** The share of the old generation's limit above which the heap is nearly full. Gaps in its pages may take 15 %. */
-const FULL_SHARE = 0.85;
+/** The bounds of the share at which the old generation is full. Gaps in the pages of large objects may take 15 %. */
+const FULL_SHARE = { min: 0.85, max: 0.93 } as const;
 
-/** The share of that limit for both generations together. In a flood, much of the young one survives. */
-const BOTH_GENERATIONS_SHARE = 0.9;
+/** How much of the way from the live size to the limit may be garbage. */
+const GARBAGE_REACH = 0.8;
 
-/** The share of the remaining heap that the keys in the places of ended ones may take. */
-const REPLACEMENT_SHARE = 2 / 3;
+/** A fall by this share shows a collection that has left only live data. Those during a flood of keys free less. */
+const COLLECTED_SHARE = 0.2;
+
+/** The share that the young generation may add to a full old one. In a flood, much of it survives. */
+const YOUNG_SHARE = 0.05;
+
+/** Below this share, the generations are not told apart, which is slow. */
+const LOW_SHARE = 0.4;
+
+/** How much of the way from a full heap to the limit the keys in the places of ended ones may take. */
+const REPLACEMENT_REACH = 2 / 3;
 
 /** The figures of a heap, in bytes. */
 export interface HeapGauge {
@@ -34,8 +45,11 @@ export class KeyAdmission {
   #actors = 0;
   /** The most actors since the heap last had room. */
   #places = 0;
-  /** The size of the old generation up to which places are filled again. */
+  /** The share of the old generation up to which places are filled again. */
   #replacementLimit: number | undefined;
+  /** The share of the old generation after the last collection that was seen, and its highest share since. */
+  #live = 0;
+  #peak = Infinity;
 
   constructor(heap: HeapGauge) {
     this.#heap = heap;
@@ -53,17 +67,26 @@ export class KeyAdmission {
   /** Whether the actor of a new key may start. */
   admits(): boolean {
     const limit = this.#heap.limit();
-    const used = this.#heap.used();
-    // The second measurement is slow, and cannot matter in a heap with room.
-    const old = used > FULL_SHARE * limit ? used - this.#heap.youngUsed() : used;
-    if (old <= FULL_SHARE * limit && used <= BOTH_GENERATIONS_SHARE * limit) {
+    const used = this.#heap.used() / limit;
+    const old = used < LOW_SHARE ? used : used - this.#heap.youngUsed() / limit;
+    const full = this.#fullShareAt(old);
+    if (old <= full && used <= full + YOUNG_SHARE) {
       this.#places = this.#actors;
       this.#replacementLimit = undefined;
       return true;
     }
     if (this.#actors === this.#places) return false;
-    this.#replacementLimit ??= old + REPLACEMENT_SHARE * (limit - old);
+    this.#replacementLimit ??= old + REPLACEMENT_REACH * (1 - old);
     return old < this.#replacementLimit;
+  }
+
+  /** Notes the share of the old generation that is in use, and returns the share at which it is full. */
+  #fullShareAt(old: number): number {
+    const wasCollected = old < this.#peak - COLLECTED_SHARE;
+    if (wasCollected) this.#live = old;
+    if (wasCollected || old > this.#peak) this.#peak = old;
+    const withGarbage = this.#live + GARBAGE_REACH * (1 - this.#live);
+    return Math.min(Math.max(FULL_SHARE.min, withGarbage), FULL_SHARE.max);
   }
 }
 

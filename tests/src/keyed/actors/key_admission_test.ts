@@ -39,6 +39,23 @@ test("a new key is refused above 85 % of the heap, or above 90 % with the young 
   );
 });
 
+test("garbage may fill more of a heap in which a collection has left much live data", () => {
+  const admitsAfter = (shares: number[]) => {
+    const { heap, admission } = admissionWithTenActors();
+    return shares.map((old) => {
+      heap.old = old;
+      return admission.admits();
+    }).at(-1);
+  };
+  assertEquals({
+    garbage: admitsAfter([84, 60, 91]),
+    beyondGarbage: admitsAfter([84, 60, 93]),
+    beyondMaximum: admitsAfter([99, 78, 94]),
+    flood: admitsAfter([84, 70, 86]),
+    afterLessLiveData: admitsAfter([84, 60, 91, 20, 86]),
+  }, { garbage: true, beyondGarbage: false, beyondMaximum: false, flood: false, afterLessLiveData: false });
+});
+
 test("each actor that ends in a full heap makes room for one new key", () => {
   const { heap, admission } = admissionWithTenActors();
   heap.old = 88;
@@ -57,7 +74,7 @@ test("the places of ended actors are not filled once the heap has grown without 
   };
   assertEquals([88, 95, 97].map(admitsAt), [true, true, false]);
   // A heap that has had room forgets both the places and their limit.
-  assertEquals([50, 88].map(admitsAt), [true, false]);
+  assertEquals([20, 88].map(admitsAt), [true, false]);
   admission.actorEnded();
   assertEquals(admitsAt(97), true);
 });
