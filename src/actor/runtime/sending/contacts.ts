@@ -14,6 +14,11 @@ import { latestTurn } from "./sender.ts";
 /** How many new senders an actor collects before it forgets old ones. A contact takes about 100 bytes. */
 const NEW_SENDERS = { min: 8, max: 64 } as const;
 
+/** While the actors of this thread have fewer senders in all, those that live are not forgotten: about 5 MB. */
+const KEPT_SENDERS_MAX = 50_000;
+
+let senderCount = 0;
+
 /** The messages of one actor to another. */
 interface Contact {
   readonly from: Contacts;
@@ -40,7 +45,7 @@ export class Contacts {
   contactWith(from: Contacts): Contact {
     if (this.lastReceived === undefined) this.lastReceived = { from, to: this, sentIn: 0 };
     if (this.lastReceived.from !== from) {
-      this.senders ??= new Senders().set(this.lastReceived.from, this.lastReceived);
+      this.senders ??= new Senders(this.lastReceived);
       this.lastReceived = this.senders.get(from) ?? this.senders.add({ from, to: this, sentIn: 0 });
     }
     if (from.cell !== undefined) from.lastSent = this.lastReceived;
@@ -53,6 +58,7 @@ export class Contacts {
    */
   end(): void {
     if (this.lastReceived?.from.cell === undefined) this.lastReceived = undefined;
+    senderCount -= this.senders?.size ?? 0;
     this.cell = this.lastSent = this.senders = undefined;
   }
 }
@@ -62,33 +68,42 @@ class Senders extends Map<Contacts, Contact> {
   #pruneAt: number = NEW_SENDERS.min;
   #prunedIn = latestTurn();
 
+  constructor(first: Contact) {
+    super();
+    this.add(first);
+  }
+
   add(contact: Contact): Contact {
     // The backlog postpones the pruning, because a contact is needed at least until its message is handled.
     const mailbox = contact.to!.cell?.mailboxIfAny;
     if (this.size >= this.#pruneAt + (mailbox ? mailbox.queued + mailbox.waitingMessages : 0)) this.#prune();
     this.set(contact.from, contact);
+    senderCount++;
     return contact;
   }
 
-  /** Forgets the contacts that were not used since the last pruning, unless they are current. */
+  /** Forgets the contacts that were not used since the last pruning, unless they must be kept. */
   #prune(): void {
-    let currentCount = 0;
+    let keptCount = 0;
     for (const contact of this.values()) {
-      if (isCurrent(contact)) currentCount++;
+      if (mustKeep(contact)) keptCount++;
       else if (contact.sentIn < this.#prunedIn) {
         this.delete(contact.from);
+        senderCount--;
         contact.to = undefined;
       }
     }
-    this.#pruneAt = this.size + Math.max(NEW_SENDERS.min, Math.min(this.size, NEW_SENDERS.max), currentCount);
+    this.#pruneAt = this.size + Math.max(NEW_SENDERS.min, Math.min(this.size, NEW_SENDERS.max), keptCount);
     this.#prunedIn = latestTurn();
   }
 }
 
-/** Whether a contact is the latest of a living sender, or was used during the handler that this sender still runs. */
-function isCurrent(contact: Contact): boolean {
+/** Whether a contact with a living sender fits, is its latest, or was used during the handler that it still runs. */
+function mustKeep(contact: Contact): boolean {
   const { cell, lastSent } = contact.from;
-  return lastSent === contact || contact.sentIn >= (cell?.loop.openTurn?.number ?? Infinity);
+  if (cell === undefined) return false;
+  if (senderCount < KEPT_SENDERS_MAX || lastSent === contact) return true;
+  return contact.sentIn >= (cell.loop.openTurn?.number ?? Infinity);
 }
 
 /** Notes that `sender` sends a message to `receiver`, has spawned it, or waits for its end. */

@@ -46,10 +46,15 @@ export function describeHang(cell: Cell, tells: readonly Waiter[]): string | und
   const reach = new Reach(cell, turn.number);
   // A drain is logged earlier, before it gives up on its actors.
   const drained = neededByDrains(cell, reach);
+  // The handler may also await work that an earlier one has begun.
+  const earlierReach = new Reach(cell, 0);
+  const mayBeAwaited = (tell: Waiter): boolean => {
+    if (typeOfTell(tell) !== nameOf(turn)) return isReached(tell, earlierReach);
+    return !isOlder(tell, turn.number) && isReached(tell, reach);
+  };
   const stuck = tells.find((tell) => {
     if (tell.isDone || !tell.mayBeReleased) return false;
-    const isImporter = isOlder(tell, turn.number) && typeOfTell(tell) === nameOf(turn);
-    return drained.has(tell.from!) || (busyMs >= STUCK_AFTER_MS && !isImporter && isReached(tell, reach));
+    return drained.has(tell.from!) || (busyMs >= STUCK_AFTER_MS && mayBeAwaited(tell));
   });
   if (stuck === undefined) return undefined;
   const sender = stuck.from!.id;

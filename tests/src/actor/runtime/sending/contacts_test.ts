@@ -2,7 +2,7 @@
 
 import { assertEquals, assertLess } from "@std/assert";
 import { tell } from "@cinema/cinema";
-import type { Contacts } from "../../../../../src/actor/runtime/sending/contacts.ts";
+import { type Contacts, noteContact } from "../../../../../src/actor/runtime/sending/contacts.ts";
 import { cellOf } from "../../../../../src/actor/runtime/sending/sending.ts";
 import { test } from "../../../../support/pure.ts";
 import { type ReporterAddr, run, StandstillStage } from "./standstill_stage.ts";
@@ -10,6 +10,12 @@ import { type ReporterAddr, run, StandstillStage } from "./standstill_stage.ts";
 /** Lets new actors each tell `to` once and stop, one after another. */
 async function tellFromStrangers(stage: StandstillStage, to: ReporterAddr, count: number): Promise<void> {
   for (let n = 0; n < count; n++) await stage.add({}, (ctx) => tell(to).report().then(() => ctx.stop())).closed;
+}
+
+/** Adds so many contacts that those with living senders are forgotten too, until the stage is disposed of. */
+function exceedKeptSenders(stage: StandstillStage): void {
+  const cells = Array.from({ length: 230 }, () => cellOf(stage.add())!);
+  for (const from of cells) for (const to of cells) noteContact(from, to);
 }
 
 /** The contacts that those of `actor` keep in memory. */
@@ -46,6 +52,7 @@ test("actors that each spawn a successor and end leave no chain of contacts", as
 
 test("a handler still reaches its worker through a desk that many others have told since", async () => {
   await using stage = new StandstillStage();
+  exceedKeptSenders(stage);
   const boss = stage.add();
   const desk = stage.add();
   const worker = stage.add();
@@ -64,6 +71,7 @@ test("a handler still reaches its worker through a desk that many others have to
 
 test("a worker remembers the sender of its job while the messages of many others queue behind it", async () => {
   await using stage = new StandstillStage();
+  exceedKeptSenders(stage);
   const boss = stage.add();
   const desk = stage.add();
   const worker = stage.add();
@@ -78,3 +86,18 @@ test("a worker remembers the sender of its job while the messages of many others
   await stage.clock.advance(2_000);
   assertEquals(stage.sent, 300);
 });
+
+for (const isCrowded of [true, false]) {
+  const verb = isCrowded ? "forgets" : "remembers";
+  test(`an actor ${verb} an old, living sender while a thread has ${isCrowded ? "many" : "few"} contacts`, async () => {
+    await using stage = new StandstillStage();
+    const desk = stage.add();
+    const worker = stage.add();
+    const metrics = stage.add();
+    if (isCrowded) exceedKeptSenders(stage);
+    run(desk, () => tell(worker).report().then(() => tell(metrics).report()));
+    await stage.clock.settle();
+    await tellFromStrangers(stage, worker, 100);
+    assertEquals(keptBy(worker).includes(cellOf(desk)!.contacts!), !isCrowded);
+  });
+}

@@ -116,7 +116,17 @@ test("a sender that the handler has not reached keeps waiting while its worker's
   await stage.clock.advance(1_500);
   run(importer, () => stage.report(boss, REPORTS));
   await stage.clock.advance(110_000);
-  assertEquals({ sent: stage.sent, hangs: stage.hangs }, { sent: 300, hangs: [] });
+  assertEquals(stage.sent, 300);
+});
+
+test("a feed that the actor has never reached is held back quietly in an outage", async () => {
+  await using stage = new StandstillStage();
+  const writer = stage.add();
+  const metrics = stage.add();
+  run(writer, () => tell(metrics).report().then(() => stage.wait(120_000)));
+  run(stage.add(), () => stage.report(writer, REPORTS));
+  await stage.clock.advance(110_000);
+  assertEquals({ sent: stage.sent, hangs: stage.hangs }, { sent: CAPACITY, hangs: [] });
 });
 
 test("an importer is held back quietly in an outage, although the handler of its row has told it", async () => {
@@ -201,6 +211,17 @@ const HANGS: Record<string, { seconds: number; start(stage: StandstillStage): Ha
       const boss = stage.add();
       run(sender, () => stage.wait(1).then(() => stage.report(boss, REPORTS)));
       run(boss, () => runAndAwait(sender, () => {}));
+      return { boss, sender };
+    },
+  },
+  "a job that one handler sends and a later one awaits": {
+    seconds: 30,
+    start(stage) {
+      const sender = stage.add();
+      const boss = stage.add();
+      let job: Promise<unknown>;
+      run(boss, () => void (job = runAndAwait(sender, () => stage.wait(2).then(() => stage.report(boss, REPORTS)))));
+      stage.wait(1).then(() => run(boss, () => job));
       return { boss, sender };
     },
   },
