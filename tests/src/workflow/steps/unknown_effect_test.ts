@@ -1,13 +1,13 @@
 // An irreversible step that has used up its tries holds its workflow, if its failure could undo a step.
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { Rejection } from "../../../../mod.ts";
+import { Rejection, type UnobservedFailure } from "../../../../mod.ts";
 import type { WorkflowOptions } from "../../../../src/durable/mod.ts";
 import { holdCauseOf } from "../../../../src/entities/spi.ts";
 import type { ManualClock } from "../../../../src/testing/spi.ts";
 import { AuditedStore } from "../../../support/audited.ts";
 import { test } from "../../../support/pure.ts";
-import { at, type Code, type Job, Jobs, live, newWorld } from "../jobs.ts";
+import { at, type Code, delay, type Job, Jobs, live, newWorld } from "../jobs.ts";
 
 const HOUR = 3_600_000;
 const IRREVERSIBLE = { irreversible: true } as const;
@@ -189,7 +189,11 @@ test("a child's step is held if an irreversible caller could undo a step, and fa
   for (const [name, program] of Object.entries(held)) {
     assertEquals(await endOf(program, "shipper"), { kind: "held", refunds: 0 }, name);
   }
-  for (const program of [shipByChild, afterCharge(pack, shipByChild)]) {
+  const afterRejection: typeof shipByChild = async (shop, ctx) => {
+    await ctx.step("book", () => Promise.reject(new Rejection("No")), { undo() {} }).catch(String);
+    return await shipByChild(shop, ctx);
+  };
+  for (const program of [shipByChild, afterCharge(pack, shipByChild), afterRejection]) {
     assertEquals(await endOf(program, "shipper"), { kind: "undone", refunds: 0 });
   }
 });
@@ -206,4 +210,35 @@ test("a child's step stays held for its caller after a restart", async () => {
     await child.skip("ship", new Rejection("No parcel"));
     assertEquals(await shop.stateOf(job, clock), { kind: "undone", attempts: 2, refunds: 1 });
   }, world);
+});
+
+for (const [when, expected] of [["while it is held", "skip() it with its result"], ["after skip()", "had failed it"]]) {
+  test(`the success of a last attempt that has timed out is reported ${when}`, async () => {
+    const world = newWorld();
+    const code: Code = async (_, ctx) => {
+      await new Shop().charge(ctx);
+      await ctx.step("ship", () => delay(world.clock, 50_000), { irreversible: true, tries: 1, timeout: 30_000 });
+    };
+    const failures: UnobservedFailure[] = [];
+    await live(code, async (job, clock) => {
+      await job.start(1);
+      await clock.advance(31_000);
+      if (when === "after skip()") await job.skip("ship", new Rejection("No parcel"));
+      await clock.advance(HOUR);
+    }, { ...world, failures });
+    assertStringIncludes(failures.map(({ error }) => (error as Error).cause).join(), expected!);
+  });
+}
+
+test("retry() with another version grants a held step no attempt", async () => {
+  const shop = new Shop();
+  const world = newWorld();
+  await live(shop.order(), async (job, clock) => {
+    await job.start(1);
+    await clock.advance(HOUR);
+  }, world);
+  await live(shop.order(), async (job, clock) => {
+    assertEquals(await job.retry({ version: "1" }), true);
+    assertEquals(await shop.stateOf(job, clock), HELD);
+  }, { ...world, options: { version: "1", older: { 0: shop.order() } } as never });
 });
