@@ -4,6 +4,7 @@ import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
+// @ts-ignore Node.js has this function, but the types of Deno lack it.
 import { setDefaultCACertificates } from "node:tls";
 import { type Call, hostname, type Setup } from "../contender.ts";
 import { fromBytes, isBinary, type Kind, revived } from "../values.ts";
