@@ -1,12 +1,12 @@
 // Which certificates of a server a PostgreSQL URL accepts.
 
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { connectTo } from "../../src/entities/replica/database_url.ts";
 import { certificateTable, opensslTest } from "../security/certificate_table.ts";
 import { until } from "../support/patience.ts";
-import { recordLog } from "../support/recorded_log.ts";
+import { pretend } from "../support/user_agent.ts";
 
 async function accepts(url: string): Promise<boolean> {
   await using parts = new AsyncDisposableStack();
@@ -21,7 +21,6 @@ async function accepts(url: string): Promise<boolean> {
 }
 
 opensslTest("a URL that verifies accepts only a server that its authority has signed", async (openssl) => {
-  using _log = recordLog();
   await using server = await PostgresServer.start();
   const { uid, gid } = await Deno.stat(server.folder);
   const data = `${server.folder}/data`;
@@ -48,3 +47,11 @@ opensslTest("a URL that verifies accepts only a server that its authority has si
     assertEquals(accepted, { verifyFull: fault === undefined, verifyCa: fault !== "chain", withoutRoot: false }, name);
   }
 }, whyNoServer());
+
+Deno.test("a URL that verifies its server gives no client on Deno before 2.9.10, so no password is sent", async () => {
+  using _ = pretend("Deno/2.9.6");
+  await using parts = new AsyncDisposableStack();
+  const url = "postgres://ada:secret@127.0.0.1:1/shop?connect_timeout=30&sslmode=";
+  assertThrows(() => connectTo(`${url}verify-full`, parts), Error, "Upgrade to Deno 2.9.10");
+  connectTo(`${url}require`, parts);
+});

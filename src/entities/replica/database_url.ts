@@ -7,6 +7,7 @@
 import process from "node:process";
 import postgres from "postgres";
 import type { ConnectToOptions } from "../opening/platform.ts";
+import { checkTlsSettings } from "../../store/postgres/client_check.ts";
 import { DEFAULT_SCHEMA } from "../../store/postgres/schema/schema_name.ts";
 import { ignore, systemClock, textOf, waitAtMost } from "../../actor/spi.ts";
 import { rootCertificate } from "./root_certificate.ts";
@@ -65,6 +66,8 @@ export function connectTo(
     ...password !== undefined && { password: checkedPassword(password) },
   });
   parts.defer(() => sql.end({ timeout: 1 }));
+  // `awaitServer` sends the password before the store checks its client.
+  checkTlsSettings(sql.options);
   return { sql, schema, awaitServer: () => awaitServer(sql) };
 }
 

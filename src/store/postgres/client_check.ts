@@ -20,7 +20,7 @@ const VERSION_3_ERROR_TEXT =
 export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient {
   const value: unknown = client;
   const { unsafe, savepoint, query, totalCount, options } = (value ?? {}) as Record<string, unknown>;
-  if (verifiesServer(options ?? {})) checkCertificateSupport();
+  checkTlsSettings(options ?? {});
   if (typeof unsafe === "function") {
     if (typeof savepoint === "function") throw unsupportedClientError("a transaction");
     if (isBeforeVersion4(client as PostgresJsClient)) throw new TypeError(VERSION_3_ERROR_TEXT);
@@ -39,6 +39,11 @@ export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient
 interface TlsSettings {
   readonly ssl?: boolean | string | { readonly rejectUnauthorized?: boolean } | null;
   readonly connectionString?: string;
+}
+
+/** Throws if the client would verify a certificate, and this runtime cannot. Call it before the first statement. */
+export function checkTlsSettings(settings: TlsSettings): void {
+  if (verifiesServer(settings)) checkCertificateSupport();
 }
 
 /** Whether a client may verify the certificate of its server. */

@@ -5,14 +5,9 @@ import { checkRuntime } from "../../../../src/base/platform/requirements.ts";
 import { clientFrom } from "../../../../src/store/postgres/client_check.ts";
 import { Authority } from "../../../support/certificates.ts";
 import { test } from "../../../support/pure.ts";
+import { pretend } from "../../../support/user_agent.ts";
 
 const REFUSAL = "Upgrade to Deno 2.9.10 or later";
-
-/** Replaces the user agent until it is disposed of. */
-function pretend(userAgent: string): Disposable {
-  Object.defineProperty(navigator, "userAgent", { value: userAgent, configurable: true });
-  return { [Symbol.dispose]: () => void Reflect.deleteProperty(navigator, "userAgent") };
-}
 
 test("checkRuntime() throws only on a server runtime that cannot run Cinema", () => {
   for (const agent of ["Deno/1.46.3", "Deno/2.8.3", "Node.js/22", "Node.js/25", "Bun/1.4.9"]) {
