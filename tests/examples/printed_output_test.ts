@@ -7,7 +7,7 @@ import { HANG_MS } from "../support/patience.ts";
 import { needs } from "../support/permissions.ts";
 import { forbidPrompts } from "../support/prompts.ts";
 
-const isGranted = needs("read", "run", "write");
+needs("read", "run", "write");
 
 /** A program, and the terminal session that follows it, if there is one. */
 interface Program {
@@ -64,27 +64,29 @@ function programsOf(text: string): Program[] {
   return Array.from(text.matchAll(PROGRAM), ([, code = "", session]) => ({ code, session }));
 }
 
-Deno.test("each program of README.md has a command, and prints what the page shows", () =>
+async function playReadme(project: string): Promise<void> {
+  const readme = await readText("README.md");
+  const programs = programsOf(readme);
+  // The command of the quick start is part of its installation.
+  const [, command, greeting] = /^(deno run hello\.ts) +# prints: (.*)/m.exec(readme)!;
+  programs[0]!.session = `$ ${command}\n${greeting}\n`;
+  for (const program of programs) {
+    assert(program.session !== undefined, `No command follows this program:\n${program.code}`);
+    await play(program, project);
+  }
+}
+
+// The pages share one project, because Deno compiles the library again for each link to it.
+Deno.test("the programs of the README and the manual print what their pages show", (t) =>
   inFolder(async (folder) => {
-    const readme = await readText("README.md");
-    const programs = programsOf(readme);
-    // The command of the quick start is part of its installation.
-    const [, command, greeting] = /^(deno run hello\.ts) +# prints: (.*)/m.exec(readme)!;
-    programs[0]!.session = `$ ${command}\n${greeting}\n`;
     const project = await createProject(folder);
-    for (const program of programs) {
-      assert(program.session !== undefined, `No command follows this program:\n${program.code}`);
-      await play(program, project);
+    await t.step("README.md, where each program has a command", () => playReadme(project));
+    for (const { path, text } of await readSources(".md")) {
+      if (!path.startsWith("examples/guide/") || path === TUTORIAL) continue;
+      const programs = programsOf(text).filter(({ session }) => session !== undefined);
+      if (programs.length === 0) continue;
+      await t.step(path, async () => {
+        for (const program of programs) await play(program, project);
+      });
     }
   }));
-
-for (const { path, text } of isGranted ? await readSources(".md") : []) {
-  if (!path.startsWith("examples/guide/") || path === TUTORIAL) continue;
-  const programs = programsOf(text).filter(({ session }) => session !== undefined);
-  if (programs.length === 0) continue;
-  Deno.test(`the programs of ${path} print what the page shows`, () =>
-    inFolder(async (folder) => {
-      const project = await createProject(folder);
-      for (const program of programs) await play(program, project);
-    }));
-}
