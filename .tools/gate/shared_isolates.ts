@@ -7,7 +7,7 @@
 
 import type { SourceFile } from "../lint/shape.ts";
 import { readSources, ROOT } from "../lint/source_tree.ts";
-import { HEAVY, partOf, type TestPart } from "./test_lists.ts";
+import { HEAVY, LONGEST_QUICK, partOf, type TestPart } from "./test_lists.ts";
 
 /**
  * The suites, whose test files share an isolate, by folder. The first match counts. In the gate, the other tests
@@ -70,10 +70,15 @@ async function suiteModules(directory: string, files: readonly SourceFile[], par
   const groups = Map.groupBy(files, (file) => {
     return suiteOf(file) ?? (file.text.startsWith(OWN_ISOLATE) ? file.path : file.path.replace(/[^/]+$/, ""));
   });
-  const rankOf = (group: SourceFile[]): number =>
-    part === "quick" ? -group.length : HEAVY.findIndex((start) => group.some(({ path }) => path.startsWith(start)));
-  const ordered = [...groups].sort(([, a], [, b]) => rankOf(a) - rankOf(b));
+  const ordered = [...groups].sort(([, a], [, b]) => rankOf(a, part) - rankOf(b, part) || b.length - a.length);
   return (await Promise.all(ordered.map(([name, group]) => byPermissions(directory, name, group)))).flat();
+}
+
+/** The place of a group's first file in the list of the longest ones. Other groups come after all of those. */
+function rankOf(group: readonly SourceFile[], part: TestPart): number {
+  const longest = part === "quick" ? LONGEST_QUICK : HEAVY;
+  const rank = longest.findIndex((start) => group.some(({ path }) => path.startsWith(start)));
+  return rank === -1 ? longest.length : rank;
 }
 
 /** The paths of the test files by suite, for plain `deno test`. Those that are in none form the suite "others". */
