@@ -7,7 +7,7 @@
 
 import type { SourceFile } from "../lint/shape.ts";
 import { readSources, ROOT } from "../lint/source_tree.ts";
-import { HEAVY, LONGEST_QUICK, partOf, type TestPart } from "./test_lists.ts";
+import { HEAVY, partOf, type TestPart } from "./test_lists.ts";
 
 /**
  * The suites, whose test files share an isolate, by folder. The first match counts. In the gate, the other tests
@@ -36,6 +36,9 @@ const SUITES = Object.entries({
   "tests/cluster/": "cluster",
   "tests/sim/": "simulations",
 });
+
+/** The quick files that take longest. Their suites start first, so that no core is idle while the last one ends. */
+const LONGEST_QUICK = ["tests/examples/printed_output_", "tests/cluster/threads/threads_"];
 
 /** A file that begins with this keeps its own isolate, because it measures the heap or changes global state. */
 const OWN_ISOLATE = "// Needs its own isolate:";
