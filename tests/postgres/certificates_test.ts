@@ -6,7 +6,7 @@ import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { connectTo } from "../../src/entities/replica/database_url.ts";
 import { certificateTable, opensslTest } from "../security/certificate_table.ts";
 import { until } from "../support/patience.ts";
-import { pretend } from "../support/user_agent.ts";
+import { pretendDeno } from "../support/pretend.ts";
 
 async function accepts(url: string): Promise<boolean> {
   await using parts = new AsyncDisposableStack();
@@ -49,7 +49,7 @@ opensslTest("a URL that verifies accepts only a server that its authority has si
 }, whyNoServer());
 
 Deno.test("a URL that verifies its server gives no client on Deno before 2.9.10, so no password is sent", async () => {
-  using _ = pretend("Deno/2.9.6");
+  using _ = pretendDeno("2.9.6");
   await using parts = new AsyncDisposableStack();
   const url = "postgres://ada:secret@127.0.0.1:1/shop?connect_timeout=30&sslmode=";
   assertThrows(() => connectTo(`${url}verify-full`, parts), Error, "Upgrade to Deno 2.9.10");

@@ -11,7 +11,7 @@ const TOO_OLD = /^(Deno\/(1|2\.[0-8])|Bun\/1\.[0-4])\.|^Node\.js\/2[1-5]$/;
 
 /** Throws if the runtime is too old. The check for a feature finds old browsers, and Node.js without a user agent. */
 export function checkRuntime(): void {
-  if (typeof Promise.withResolvers === "function" && !TOO_OLD.test(userAgent())) return;
+  if (typeof Promise.withResolvers === "function" && !TOO_OLD.test(`${globalThis.navigator?.userAgent}`)) return;
   throw new Error(`Cannot load Cinema: this runtime is too old; it needs ${RUNTIMES}, or later`);
 }
 
@@ -20,14 +20,11 @@ export function checkRuntime(): void {
  * also if the options name no authority, because `tls.setDefaultCACertificates` may have installed one.
  */
 export function checkCertificateSupport(): void {
-  const version = /^Deno\/(2\.9\.\d)\b/.exec(userAgent())?.[1];
-  if (version === undefined) return;
+  // The user agent would not do here, because shims of the DOM replace `navigator`.
+  const version = (globalThis as { Deno?: { version?: { deno: string } } }).Deno?.version?.deno;
+  if (!/^(1\.|2\.[0-8]\.|2\.9\.\d\b)/.test(`${version}`)) return;
   throw new Error(
     `Cannot verify certificates on Deno ${version}, which may accept one that your authority has never signed. ` +
       "Upgrade to Deno 2.9.10 or later",
   );
-}
-
-function userAgent(): string {
-  return `${globalThis.navigator?.userAgent}`;
 }
