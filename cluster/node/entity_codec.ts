@@ -39,9 +39,6 @@ const WHOLE = "*";
 const TELL = "t";
 const ASK = "a";
 
-/** Stands for `passesBound: "in a move"`, before a tell's count of bounces. A node of 88101ce79 reads it as a sign. */
-const PASSES_IN_MOVE = "+";
-
 /** The head of a reply. */
 const REPLY = "=";
 
@@ -54,8 +51,7 @@ export const ENTITY_CODEC: KeyCodec<PeerRequest, PeerResponse> = {
     if (request.type !== "deliver" || !isPlain(request)) {
       return WHOLE + textOfValue(request, VALUE_OPTIONS, "isLive" in request ? live : undefined);
     }
-    const head = request.passesBound ? TELL + PASSES_IN_MOVE : request.isTell ? TELL : ASK;
-    return `${head}${request.bounces} ${textOfValue(request.message, VALUE_OPTIONS)}`;
+    return `${request.isTell ? TELL : ASK}${request.bounces} ${textOfValue(request.message, VALUE_OPTIONS)}`;
   },
 
   decode(text: string, stream: string, live: LiveReader): PeerRequest {
@@ -64,14 +60,11 @@ export const ENTITY_CODEC: KeyCodec<PeerRequest, PeerResponse> = {
     const bounces = Number(text.slice(1, space));
     const message = valueOfText(text.slice(space + 1)) as DeliverRequest["message"];
     const isTell = text[0] === TELL;
-    if (text[1] === PASSES_IN_MOVE) {
-      return { type: "deliver", stream, message, bounces, isTell, passesBound: "in a move" };
-    }
     return { type: "deliver", stream, message, bounces, isTell, readsTags: isTell ? undefined : "live" };
   },
 
   encodeReply(response: PeerResponse, live: LiveWriter): string {
-    if (response.kind !== "reply") return WHOLE + textOfValue(response, VALUE_OPTIONS);
+    if (response.kind !== "reply" || "excess" in response) return WHOLE + textOfValue(response, VALUE_OPTIONS);
     const { value, isLive } = response;
     if (value === SENT.value) return "";
     // An object is encoded as a field, because the outermost object of a text may be a message of any class.
@@ -90,7 +83,7 @@ export const ENTITY_CODEC: KeyCodec<PeerRequest, PeerResponse> = {
 };
 
 /** Whether the short form has all fields of a request. */
-function isPlain({ origin, isForwarded, isLive, isTell, readsTags, bounces, passesBound }: DeliverRequest): boolean {
-  if (origin !== undefined || isForwarded || isLive || bounces === undefined || passesBound === "always") return false;
+function isPlain({ origin, isForwarded, isLive, isTell, readsTags, bounces }: DeliverRequest): boolean {
+  if (origin !== undefined || isForwarded || isLive || bounces === undefined) return false;
   return isTell === true || readsTags === "live";
 }

@@ -5,18 +5,8 @@
 
 import type { Cell } from "../../actor/runtime/life/cell.ts";
 
-/** The actors of a shard's earlier owner. */
-export interface EarlierOwner {
-  readonly node: string;
-  /** Asks that node for {@linkcode KeyLocks.progressOf}. Resolves with undefined if it cannot tell. */
-  progressOf(entityId: string): Promise<KeyProgress | undefined>;
-}
-
-/** An actor that has a key or waits for it. */
-export type KeyHolder = Cell | EarlierOwner;
-
-/** How many entries the actor that has a key has taken from its mailbox, or that no actor is left. */
-export type KeyProgress = number | "ended";
+/** An actor that has a key or waits for it: one of this shard, or one of the shard's earlier owner on `node`. */
+export type KeyHolder = Cell | { readonly node: string };
 
 /** A first-in, first-out lock for each key of a shard, by entity id. */
 export class KeyLocks {
@@ -45,19 +35,6 @@ export class KeyLocks {
 
   holderOf(entityId: string): KeyHolder | undefined {
     return this.#holders.get(entityId);
-  }
-
-  /** The earlier owner of the shard, if that still has a key. */
-  earlierOwnerOf(entityId: string): EarlierOwner | undefined {
-    const holder = this.#holders.get(entityId);
-    return holder !== undefined && "node" in holder ? holder : undefined;
-  }
-
-  /** How far the actor that has a key has got, on whichever node it runs. */
-  progressOf(entityId: string): KeyProgress | Promise<KeyProgress | undefined> {
-    const holder = this.#holders.get(entityId);
-    if (holder === undefined) return "ended";
-    return "node" in holder ? holder.progressOf(entityId) : holder.mailboxIfAny?.taken ?? "ended";
   }
 
   /** Gives a key to `holder`, or queues `holder` for it: directly behind `previous`, or else last. */

@@ -241,8 +241,6 @@ export class ExclusiveShards {
         return this.#periods.get(request.id)?.closed?.ends(request);
       case "tells":
         return this.#periods.get(request.id)?.closed?.tells(request);
-      case "progress":
-        return this.#periods.get(request.id)?.actors.locks.progressOf(request.entityId);
       case "states":
         return this.#wantsStates(request.term, request.hasHeir);
       default:

@@ -24,8 +24,11 @@ import { type ClassOfRejection, classOfRejection, restoreRejection } from "../..
 
 /** The response to a `PeerRequest`. It is serialized with the value codec. */
 export type PeerResponse =
-  /** The handler's reply, or the `SendResult` of a tell. With `isLive`, it may have addresses and streams. */
-  | { readonly kind: "reply"; readonly value?: unknown; readonly isLive?: true }
+  /**
+   * The handler's reply, or the `SendResult` of a tell. With `isLive`, it may have addresses and streams. `excess`
+   * counts the tells above the capacity of a moving key's mailbox; see `routing/sender_pauses.ts`.
+   */
+  | { readonly kind: "reply"; readonly value?: unknown; readonly isLive?: true; readonly excess?: number }
   /**
    * The message was not delivered. The actor is on node `to`, if known. `why` explains a shard that is not open. With
    * `isLate`, the message has waited in a mailbox, so later ones may have overtaken it.

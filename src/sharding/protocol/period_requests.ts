@@ -10,7 +10,7 @@
  * 2. The next owner asks all members for the shards that they own (`holdings`), until no other member has the shard.
  * 3. The new period asks for the `keys` of the old period, locks them, and then opens.
  * 4. The new period polls for the keys whose actors have ended (`ends`). A message for a locked key waits in the next
- *    actor's mailbox. If that is full, the new period polls the key's `progress`; see `keyed/actors/standstills.ts`.
+ *    actor's mailbox. If that is full, a tell exceeds the bound, and its sender pauses; see `routing/sender_pauses.ts`.
  * 5. After half of a timeout, the old actors set their remaining tells aside, if the new period is still polling. The
  *    new period fetches the `tells` of each key that has ended.
  * 6. A key is unlocked. Its tells go to the front of the mailbox, and its factory gets the state from the reply to
@@ -24,12 +24,9 @@
  * With a store, the next owner needs the claim before it asks the members. The old owner releases it before the drain
  * has ended only if all other hosts reply. Otherwise messages wait on the old owner, as in an ordinary move.
  *
- * A node of the release 88101ce79 neither offers nor fetches tells, and does not know `progress`. Beside such a node,
- * an actor drains until its timeout, and the next mailbox accepts tells above its capacity.
+ * A node of the release 88101ce79 neither offers nor fetches tells. Beside it, an actor drains until its timeout.
  * @module
  */
-
-import type { KeyProgress } from "../../keyed/actors/key_locks.ts";
 
 /** Identifies an ownership period to other nodes. */
 export interface PeriodRef {
@@ -73,10 +70,8 @@ export type PeriodRequest =
   | { readonly about: "keys" } & PageRequest
   /** Which of those keys have no actor any more? The response waits briefly for the first such key. */
   | { readonly about: "ends" } & PageRequest
-  /** Which tells has an ended key left? `after` counts characters, and acknowledges nothing. */
+  /** Which tells has an ended key left? `after` counts characters. At their full length, it acknowledges them. */
   | { readonly about: "tells"; readonly entityId: string } & PageRequest
-  /** How far has the actor of a key got? */
-  | { readonly about: "progress"; readonly id: string; readonly entityId: string }
   /**
    * Is the receiver collecting the states and tells of the sender's closed period (`term`), or will it? `hasHeir` says
    * whether that period already has a successor.
@@ -90,7 +85,6 @@ export interface PeriodResponses {
   readonly keys: { readonly entityIds: readonly string[]; readonly total: number; readonly isHeir: boolean };
   readonly ends: readonly EndedKey[];
   readonly tells: string;
-  readonly progress: KeyProgress;
   readonly states: boolean;
 }
 

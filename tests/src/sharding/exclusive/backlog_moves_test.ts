@@ -349,3 +349,20 @@ for (const [backlog, isLastInMove] of [[60, true], [120, false]] as const) {
     assertEquals(handled(fleet).filter((item) => item === "first" || item === "second"), ["first", "second"]);
   });
 }
+
+testWithStore(
+  "the large tells of one key delay neither the other keys of its shard nor their states",
+  async (fleet) => {
+    const old = await fleet.start("old", HANDOVER);
+    const item = "x".repeat(200_000);
+    for (const _ of numbers(70)) tell(old.entities.at(Lists, "a")).add({ item: "", ms: 75 });
+    for (const _ of numbers(30)) tell(old.entities.at(Lists, "a")).add({ item });
+    tell(old.entities.at(Lists, "b")).add({ item: "kept", ms: 5_500 });
+    await fleet.start("new", HANDOVER);
+    fleet.sim.setDelay([100, 100]);
+    await fleet.sim.run(old.entities.close());
+    const moved = fleet.running.map(({ key, items }) => ({ key, count: items.length }));
+    assertEquals(moved, [{ key: "b", count: 1 }, { key: "a", count: 100 }]);
+  },
+  1,
+);

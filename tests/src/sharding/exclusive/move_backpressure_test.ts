@@ -1,4 +1,4 @@
-// Which senders wait at the full mailbox of a key that moves.
+// Which senders pause at the full mailbox of a key that moves.
 
 import { assertEquals, assertLess } from "@std/assert";
 import { ask, type ContextOf, MethodActor, tell } from "../../../../mod.ts";
@@ -6,17 +6,19 @@ import { type Entities, entity } from "../../../../src/durable/mod.ts";
 import { type Fleet, Lists, type Member, testWithoutStore } from "./fleet.ts";
 
 const CAPACITY = 8;
+/** The most tells that a sender which awaits each one gets through in a move of 5 s. */
+const PAUSED_MAX = CAPACITY + 35;
 const SMALL = { capacity: CAPACITY };
 
 const itemsOf = ({ lives }: Fleet) => lives.flatMap(({ items }) => items).filter((item) => item !== "old");
 const numbers = (count: number) => Array.from({ length: count }, (_, at) => `${at}`);
 
 /** Begins to move the key "a", whose old actor has `count` tells of 100 ms, to a host with a small mailbox. */
-async function beginMove(fleet: Fleet, count: number, item = "old"): Promise<Record<"web" | "next", Member>> {
+async function beginMove(fleet: Fleet, count: number): Promise<Record<"web" | "next", Member>> {
   const web = await fleet.start("web");
   const old = await fleet.start("old", {});
   const list = tell(web.entities.at(Lists, "a"));
-  await fleet.sim.run(Promise.all(numbers(count).map(() => list.add({ item, ms: 100 }))));
+  await fleet.sim.run(Promise.all(numbers(count).map(() => list.add({ item: "old", ms: 100 }))));
   const next = await fleet.start("new", SMALL);
   old.entities.close();
   await fleet.sim.advance(300);
@@ -38,7 +40,7 @@ for (const sender of ["web", "next"] as const) {
   testWithoutStore(`a sender on the node ${sender} waits while the old actor works on its backlog`, async (fleet) => {
     const progress = feed((await beginMove(fleet, 45))[sender], 100);
     await fleet.sim.advance(3_500);
-    assertEquals(progress, { sent: CAPACITY });
+    assertLess(progress.sent, PAUSED_MAX);
     await fleet.sim.advance(2_000);
     assertEquals(itemsOf(fleet), numbers(100));
   });
@@ -54,13 +56,13 @@ for (const sender of ["web", "next"] as const) {
   });
 }
 
-testWithoutStore("one trySend() does not lift the bound for a sender that awaits its tells", async (fleet) => {
+testWithoutStore("trySend() does not end the pauses of a sender that awaits its tells", async (fleet) => {
   const { web, next } = await beginMove(fleet, 45);
   const progress = feed(web, 100);
   await fleet.sim.advance(500);
   assertEquals(next.entities.at(Lists, "a").trySend({ type: "add", item: "urgent" }), "sent");
   await fleet.sim.advance(2_000);
-  assertLess(progress.sent, CAPACITY + 2);
+  assertLess(progress.sent, PAUSED_MAX);
 });
 
 testWithoutStore("a sender waits while the key moves through a host that closes too", async (fleet) => {
@@ -70,25 +72,41 @@ testWithoutStore("a sender waits while the key moves through a host that closes 
   await fleet.sim.advance(300);
   const progress = feed(web, 100);
   await fleet.sim.advance(3_000);
-  assertEquals(progress, { sent: CAPACITY });
+  assertLess(progress.sent, PAUSED_MAX);
 });
 
-testWithoutStore("a sender waits while the tells of the old actor cross a slow link", async (fleet) => {
-  const { next } = await beginMove(fleet, 60, "x".repeat(150_000));
-  const progress = feed(next, 100);
-  await fleet.sim.advance(4_500);
-  fleet.sim.setDelay([50, 50]);
-  await fleet.sim.advance(2_300);
-  assertEquals({ ...progress, hasStarted: fleet.lives.length > 1 }, { sent: CAPACITY, hasStarted: false });
+testWithoutStore("a sender waits while the key works through its moved tells", async (fleet) => {
+  const { web } = await beginMove(fleet, 150);
+  await fleet.sim.advance(5_500);
+  const progress = feed(web, 100);
+  await fleet.sim.advance(4_000);
+  assertLess(progress.sent, PAUSED_MAX);
+});
+
+testWithoutStore('a timeout, an abort and a close each end a pause, with the result "sent"', async (fleet) => {
+  const { web } = await beginMove(fleet, 45);
+  const list = tell(web.entities.at(Lists, "a"));
+  for (const item of numbers(300)) list.add({ item });
+  await fleet.sim.advance(200);
+  const stop = new AbortController();
+  const results: string[] = [];
+  for (const options of [{ timeout: 100 }, { signal: stop.signal }, {}]) {
+    list.add({ item: "late" }, options).then((result) => results.push(result));
+  }
+  for (const [count, act] of [() => {}, () => stop.abort(), () => web.entities.close()].entries()) {
+    act();
+    await fleet.sim.advance(300);
+    assertEquals(results, Array(count + 1).fill("sent"));
+  }
 });
 
 for (const [when, afterMs] of [["its old actor drains", 0], ["it works through its moved tells", 5_500]] as const) {
   testWithoutStore(`the tells of a closing node reach a key while ${when}`, async (fleet) => {
     const { web } = await beginMove(fleet, 150);
     await fleet.sim.advance(afterMs);
-    const closed = web.entities.close();
     const results = numbers(100).map((item) => tell(web.entities.at(Lists, "a")).add({ item }));
-    await fleet.sim.run(closed);
+    await fleet.sim.advance(100);
+    await fleet.sim.run(web.entities.close());
     await fleet.sim.advance(15_000);
     assertEquals(new Set(await Promise.all(results)), new Set(["sent"]));
     assertEquals(itemsOf(fleet), numbers(100));
@@ -118,9 +136,15 @@ class Feeder extends MethodActor {
   async feed(): Promise<void> {
     for (let left = 50; left > 0; left--) await tell(this.#entities.at(Tables, "a")).row();
   }
-  async feedList(_: object, ctx: ContextOf<Feeder>): Promise<void> {
-    await ctx.sleep(500);
-    for (const item of numbers(200)) await tell(this.#entities.at(Lists, "a")).add({ item, ms: 100 });
+  async feedList({ first, count }: { first: number; count: number }, ctx: ContextOf<Feeder>): Promise<void> {
+    for (const item of numbers(count)) {
+      await ctx.sleep(1);
+      await tell(this.#entities.at(Lists, "a")).add({ item: `${first + Number(item)}` });
+    }
+  }
+  async feedBatch({ first }: { first: number }): Promise<void> {
+    const list = tell(this.#entities.at(Lists, "a"));
+    await Promise.all(numbers(100).map((item) => list.add({ item: `${first + Number(item)}` })));
   }
   ticket(): void {}
 }
@@ -156,7 +180,8 @@ for (const asker of ["handler", "hook", "pipe"] as const) {
     const outcomes: string[] = [];
     async function startHost(name: string): Promise<Entities> {
       const { entities } = await fleet.start(name);
-      const askFeeder = () => ask(entities.at(Feeders, "a")).ticket().then(() => "answered", String);
+      const askFeeder = () =>
+        ask(entities.at(Feeders, "a")).ticket({}, { timeout: 800 }).then(() => "answered", String);
       entities.hostInMemory(Tables, () => new Table(async () => void outcomes.push(await askFeeder())), SMALL);
       return entities;
     }
@@ -173,18 +198,64 @@ for (const asker of ["handler", "hook", "pipe"] as const) {
   });
 }
 
-testWithoutStore("the tells of a moving actor all reach a slow key before their node closes", async (fleet) => {
-  await fleet.start("web", SMALL);
-  async function startHost(name: string): Promise<Entities> {
-    const { entities } = await fleet.start(name);
-    entities.hostInMemory(Feeders, () => new Feeder(entities));
-    return entities;
-  }
-  const old = await startHost("old");
-  await fleet.sim.run(tell(old.at(Feeders, "a")).feedList());
-  const next = await startHost("new");
-  await fleet.sim.run(old.close());
-  await fleet.sim.run(tell(next.at(Lists, "a")).add({ item: "200" }));
-  await fleet.sim.advance(25_000);
-  assertEquals(itemsOf(fleet), numbers(201));
+async function startFeederHost(fleet: Fleet, name: string): Promise<Entities> {
+  const { entities } = await fleet.start(name);
+  entities.hostInMemory(Feeders, () => new Feeder(entities), SMALL);
+  return entities;
+}
+
+testWithoutStore("an actor pauses, also if code outside of actors has asked it to run", async (fleet) => {
+  const feeders = await startFeederHost(fleet, "feeders");
+  const { next } = await beginMove(fleet, 45);
+  const fed = ask(feeders.at(Feeders, "a")).feedList({ first: 0, count: 200 }, { timeout: 60_000 });
+  let isFed = false;
+  fed.then(() => isFed = true);
+  await fleet.sim.advance(3_000);
+  assertEquals(isFed, false);
+  await fleet.sim.run(fed.then(() => fleet.read(next, ["a"])));
+});
+
+type Caller = (feeders: Entities, web: Entities) => Promise<unknown>;
+const FEED = { first: 0, count: 200 };
+const fill = (entities: Entities) =>
+  Promise.all([
+    tell(entities.at(Feeders, "a")).feedList(FEED),
+    ...numbers(CAPACITY + 1).map(() => tell(entities.at(Feeders, "a")).ticket()),
+  ]);
+
+/** The ways to wait for a feeder, none of which may take as long as the move. */
+const CALLERS: Record<string, Caller> = {
+  "an ask from another node has begun": (_feeders, web) => ask(web.at(Feeders, "a")).feedList(FEED),
+  "a tell from another node waits for room": (_feeders, web) => fill(web),
+  "an ask waits for room": (feeders) => Promise.all([fill(feeders), ask(feeders.at(Feeders, "a")).ticket()]),
+  "its node closes": async (feeders) => {
+    await tell(feeders.at(Feeders, "a")).ticket();
+    const fed = ask(feeders.at(Feeders, "a")).feedList(FEED);
+    feeders.close();
+    await fed;
+  },
+};
+for (const [when, call] of Object.entries(CALLERS)) {
+  testWithoutStore(`an actor does not pause while ${when}`, async (fleet) => {
+    const feeders = await startFeederHost(fleet, "feeders");
+    const { web } = await beginMove(fleet, 45);
+    const since = fleet.sim.now;
+    await fleet.sim.run(call(feeders, web.entities));
+    assertLess(fleet.sim.now - since, 3_000);
+    await fleet.sim.run(feeders.close());
+  });
+}
+
+testWithoutStore("batches of tells keep their order if their sender moves after its receiver", async (fleet) => {
+  const first = await startFeederHost(fleet, "first");
+  const { web } = await beginMove(fleet, 45);
+  const feeder = tell(first.at(Feeders, "a"));
+  for (const batch of [0, 1, 2, 3, 4]) feeder.feedBatch({ first: 100 * batch });
+  await fleet.sim.advance(500);
+  await startFeederHost(fleet, "second");
+  first.close();
+  await fleet.sim.advance(500);
+  tell(web.entities.at(Feeders, "a")).feedBatch({ first: 500 });
+  await fleet.sim.advance(10_000);
+  assertEquals(itemsOf(fleet), numbers(600));
 });

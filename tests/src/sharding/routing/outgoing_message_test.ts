@@ -230,7 +230,7 @@ Deno.test('a tell whose first attempt may have arrived is "aborted" if its resen
   const resultOf = async (resend: () => unknown) => {
     const attempts = [() => new Undelivered(new OwnerLostError("The connection was lost", about)), resend];
     const remoteAsks = { nextCall: () => ({ from: "web", n: 1, attempt: 0 }), run: () => attempts.shift()!() };
-    const host = { clock: new ManualClock(), remoteAsks, peers: {}, ownership: {}, logLoss() {}, isClosing() {} };
+    const host = { clock: new ManualClock(), remoteAsks, peers: {}, ownership: {}, logLoss() {} };
     const message = new OutgoingMessage({ request, isTell: true } as never, host as never, {});
     while (!message.isOver) await message.deliver("a", undefined);
     return await message.result;
