@@ -50,3 +50,13 @@ export function drainTogether(core: KeyedCore, { stays, hasOrdinaryActors }: Mem
   // The hooks of idle keys, which may be many and slow, wait for this drain. So they keep half of the time.
   return drainLast({ runtime, includes }, "before-close", rest, WAIT_SHARE)?.finally(() => rest.end());
 }
+
+/**
+ * Waits for the mailboxes of the durable actors that have outlasted the shared drain. Their handlers may need the
+ * ordinary actors, whose hooks come next. Returns undefined if they are empty.
+ */
+export function drainDurableBacklogs({ system, deadline }: KeyedCore): Promise<boolean> | undefined {
+  const includes = ({ options, terminated }: Cell): boolean =>
+    terminated !== undefined || (options[HOST] === deadline && options[IS_DURABLE] === true);
+  return drainLast({ runtime: runtimeOf(system), includes }, "accepted-messages", deadline.work, LAST_SHARE);
+}

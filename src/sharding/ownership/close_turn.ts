@@ -9,6 +9,9 @@
  */
 
 import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
+import type { Cell } from "../../actor/runtime/life/cell.ts";
+import { hasMessages, hasWork, owesReply } from "../../actor/runtime/life/pending_work.ts";
+import { someCell } from "../../actor/runtime/life/scope.ts";
 import { runtimeOf } from "../../actor/system.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { watchFrozenTime } from "../../base/waiting/frozen_time.ts";
@@ -21,8 +24,11 @@ const POLL_MS = 80;
 /** How long an answer may take. A silent node counts as open. */
 const ANSWER_MS = 1_000;
 
-/** How far a node's close has come. A `"finishing"` node has not reached its turn, and a `"leaving"` one is past it. */
-export type Standing = "open" | "finishing" | "last" | "leaving" | "closed";
+/**
+ * How far a node's close has come. A `"finishing"` node has not reached its turn, and a `"leaving"` one is past it.
+ * In between, the last host of a kind is `"last-busy"` while it has work that may call other nodes.
+ */
+export type Standing = "open" | "finishing" | "last-busy" | "last-idle" | "leaving" | "closed";
 
 type Standings = ReadonlyMap<string, Standing>;
 
@@ -39,6 +45,7 @@ export class CloseTurn {
   /** Answers the question of a closing node. */
   answer(): Standing {
     this.#wasAsked = true;
+    if (this.#place === "last") return this.#isBusy() ? "last-busy" : "last-idle";
     return this.#place ?? (this.#sharding.context.deadline.isSet ? "finishing" : "open");
   }
 
@@ -72,9 +79,21 @@ export class CloseTurn {
       this.#place = "last";
       await waitAtMost(clock, POLL_MS, over);
       standings = await this.#askAll(peers.members(), signal);
-      // The last hosts of two kinds must not wait for each other.
-      if (!standings.values().some((standing) => standing === "finishing" || standing === "leaving")) return;
+      if (!standings.values().some((standing) => this.#mayCallHere(standing))) return;
     }
+  }
+
+  /** The last hosts of two kinds wait for each other only while one of them is busy. */
+  #mayCallHere(standing: Standing): boolean {
+    if (standing === "last-idle") return this.#isBusy();
+    return standing !== "open" && standing !== "closed";
+  }
+
+  /** An actor that only owes a reply may hold a long poll, and so does not count. */
+  #isBusy(): boolean {
+    const { system, eventLoop } = this.#sharding.context;
+    const isBusy = (cell: Cell) => owesReply(cell) ? hasMessages(cell) : hasWork(cell);
+    return eventLoop.hasSteps || someCell({ runtime: runtimeOf(system) }, isBusy);
   }
 
   /** Resolves when all other `nodes` have answered, or enough of them to know that each kind has a successor. */
@@ -103,7 +122,8 @@ export class CloseTurn {
   #hasSuccessors(standings: Standings): boolean {
     return this.#hasHostOfEachKind((node) => {
       const standing = standings.get(node);
-      return standing === "finishing" ? node > this.#sharding.peers.self : standing === "open" || standing === "last";
+      if (standing === "finishing") return node > this.#sharding.peers.self;
+      return standing === "open" || standing === "last-busy" || standing === "last-idle";
     });
   }
 

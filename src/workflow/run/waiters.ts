@@ -16,6 +16,8 @@ type Wake<T> = (found?: T) => void;
 export class ResultWaiters<T> {
   readonly #clock: Clock;
   readonly #waiting: Map<string, Map<Wake<T>, number | undefined>> = new Map();
+  /** The promises of `untilAwaited`. */
+  readonly #unawaited: Map<string, PromiseWithResolvers<void>> = new Map();
   #isClosed = false;
 
   constructor(clock: Clock) {
@@ -34,6 +36,8 @@ export class ResultWaiters<T> {
       const { promise: woken, resolve: wake } = Promise.withResolvers<T | undefined>();
       const waiting = this.#waiting.get(entityId) ?? new Map();
       this.#waiting.set(entityId, waiting.set(wake, ticket));
+      this.#unawaited.get(entityId)?.resolve();
+      this.#unawaited.delete(entityId);
       const forget = signal && onAbort(signal, () => wake(undefined));
       let retry: ClockTimer | undefined;
       try {
@@ -51,6 +55,14 @@ export class ResultWaiters<T> {
         if (waiting.size === 0) this.#waiting.delete(entityId);
       }
     }
+  }
+
+  /** Resolves when a caller begins to wait for a workflow. Returns undefined if one is waiting. */
+  untilAwaited(entityId: string): Promise<void> | undefined {
+    if (this.#waiting.has(entityId)) return undefined;
+    const awaited = this.#unawaited.get(entityId) ?? Promise.withResolvers<void>();
+    this.#unawaited.set(entityId, awaited);
+    return awaited.promise;
   }
 
   /** Wakes the callers waiting for a workflow. With a `ticket`, wakes only those waiting for that reply. */

@@ -4,7 +4,7 @@
  * Each program runs twice in virtual time: undisturbed, and with a default stop right after its workload has been
  * accepted. If the undisturbed work needs under two fifths of the timeout, both runs must give the same totals and
  * answers, and no step may run twice. Work that a store holds may be left to the next process. With more work, a stop
- * that leaves a task undone must log that. Each call must keep its deadline either way.
+ * that leaves a task undone must log that, or fail its call. Each call must keep its deadline either way.
  *
  * The check knows nothing of the stages of a stop, or of their shares.
  * @module
@@ -74,9 +74,11 @@ function excusedResults(program: Program): Set<string> {
   return new Set(caused.filter((task) => keyed.includes(task)).map((task) => `total of ${nameOf(program, task)}`));
 }
 
-function silentLosses({ results, toDo }: Records, logCount: number): string[] {
+function silentLosses({ results, toDo, errors }: Records, logCount: number): string[] {
   const late = [...results].filter(([name]) => name.startsWith("deadline")).map((entry) => entry.join(": "));
-  return toDo > 0 && logCount === 0 ? [...late, `${toDo} tasks are undone, and nothing is logged`] : late;
+  return toDo > 0 && logCount + errors.length === 0
+    ? [...late, `${toDo} tasks are undone, and nothing is logged`]
+    : late;
 }
 
 /** Starts the processes, and resolves when the workload has been accepted. The first process is the one that stops. */

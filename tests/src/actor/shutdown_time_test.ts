@@ -104,6 +104,19 @@ test("shutdown() lets a first started hook finish, and logs one that it cuts off
   assertEquals({ jobs: done.jobs, logged }, { jobs: 1, logged: ["/task-60000"] });
 });
 
+test("shutdown() without a time limit waits 10 s for an endless started hook", async () => {
+  using _log = recordLog();
+  const { clock, system, durationOf } = setUp();
+  class Poller extends MethodActor {
+    override async started(ctx: ContextOf<Poller>): Promise<void> {
+      for (;;) await ctx.sleep(500);
+    }
+  }
+  system.spawn(() => new Poller());
+  await clock.advance(1_000);
+  assertEquals(await durationOf(system.shutdown({ timeout: Infinity })), 9_000);
+});
+
 test("stop({ drain: true }) gives each handler of a backlog 10 s", async () => {
   const { system, done, Worker, durationOf } = setUp();
   const worker = system.spawn(() => new Worker());

@@ -75,6 +75,5 @@ test("a running step does not delay the signal of a handler that nobody asks", a
   const stopped = entities.system.shutdown();
   await clock.advance(10_000);
   await stopped;
-  // No hook waits, so the handler has three quarters of the timeout.
-  assertEquals(abortedAt, 7_600);
+  assertEquals(abortedAt, 5_100);
 });

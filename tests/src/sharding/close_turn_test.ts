@@ -62,7 +62,25 @@ test("the only host of a kind waits for a caller that gets the same signal", asy
   assertEquals(await reply, 1);
 });
 
-test("the last hosts of two kinds do not wait for each other", async () => {
+test("the last hosts of two kinds wait for the work that passes between them", async () => {
+  using hosts = new Hosts();
+  const [a, b] = await hosts.startNodes(["a", "b"], { hasStore: false }) as [Host, Host];
+  const Orders = entity<Runner>("order");
+  const Stocks = entity<Runner>("stock");
+  a.entities.hostInMemory(Orders, () => a.make());
+  b.entities.hostInMemory(Stocks, () => b.make());
+  await hosts.sim.advance(2_000);
+  const counts: number[] = [];
+  const confirm = hosts.job(async () => counts.push(await ask(a.entities.at(Orders, "log")).next()));
+  const reserve = hosts.job(() => b.sleep(300).then(() => tell(b.entities.at(Orders, "desk")).run(confirm)));
+  const order = hosts.job(() => a.sleep(200).then(() => tell(a.entities.at(Stocks, "tea")).run(reserve)));
+  for (let n = 0; n < 4; n++) tell(a.entities.at(Orders, "1")).run(order);
+  await hosts.sim.advance(50);
+  await hosts.durationOf(Promise.all([a.system.shutdown(), b.system.shutdown()]));
+  assertEquals(counts, [1, 2, 3, 4]);
+});
+
+test("the last hosts of two kinds do not wait for each other while they are idle", async () => {
   using hosts = new Hosts();
   const nodes = await hosts.startNodes(NAMES, { hasStore: false });
   for (const [index, host] of nodes.entries()) {

@@ -13,11 +13,13 @@ export interface Scope {
   readonly root?: Cell | undefined;
   /** Selects the trees of the system by their top-level actors. */
   readonly includes?: (top: Cell) => boolean;
+  /** Whether these are the ordinary actors, whose work may need the system's entities. */
+  readonly isOrdinary?: true;
 }
 
 /** The actors of a system that are neither actors by key nor their descendants. */
 export function ordinaryActorsOf(runtime: Runtime): Scope {
-  return { runtime, includes: isOrdinary };
+  return { runtime, includes: isOrdinary, isOrdinary: true };
 }
 
 /** Whether a top-level actor belongs to no entities. */

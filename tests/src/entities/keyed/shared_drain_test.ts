@@ -173,6 +173,60 @@ test("shutdown() leaves the loop of a key a quarter of the timeout to react to i
   assertEquals(isSaved, true);
 });
 
+test("shutdown() without hooks does no ordinary work after the entities have closed, and logs the rest", async () => {
+  using hosts = new Hosts();
+  const host = await hosts.start("a");
+  let unbooked = 0;
+  const charge = hosts.job(() => host.sleep(100).then(() => book(host)).catch(() => unbooked++));
+  const till = host.spawn();
+  for (let n = 0; n < 90; n++) tell(till).run(charge);
+  await hosts.durationOf(host.system.shutdown());
+  const isLogged = hosts.log.some(({ code }) => code === "tells-dropped");
+  assertLess(unbooked, 2, "only the handler that runs at the cut");
+  assertEquals(isLogged, true);
+});
+
+test("shutdown() without hooks lets an aborted loop save to a durable actor", async () => {
+  using hosts = new Hosts();
+  const host = await hosts.start("a");
+  const loop = hosts.job((_, ctx) => ctx.sleep(60_000).catch(() => host.sleep(200).then(() => book(host))));
+  const saved = ask(host.spawn()).run(loop, { timeout: Infinity });
+  await hosts.sim.advance(1_000);
+  await hosts.durationOf(host.system.shutdown());
+  assertEquals(await saved, 1);
+});
+
+test("shutdown() stops no ordinary actor that the long backlog of a durable actor still calls", async () => {
+  using hosts = new Hosts();
+  const host = await hosts.start("a");
+  const database = host.spawn(() => {});
+  const query = hosts.job(() => host.sleep(100).then(() => ask(database).next()));
+  const asks = Array.from({ length: 70 }, () => ask(host.entities.at(Ledgers, "all")).run(query, { timeout: 30_000 }));
+  const results = Promise.allSettled(asks);
+  await hosts.sim.advance(50);
+  await hosts.durationOf(host.system.shutdown());
+  assertEquals(new Set((await results).map(({ status }) => status)), new Set(["fulfilled"]));
+});
+
+test("shutdown() begins a step that an actor awaits, although its last attempt was long", async () => {
+  using hosts = new Hosts();
+  const host = await hosts.start("a");
+  const Mails = workflow("mail", (ms: number, { step }) => step("send", () => host.sleep(ms).then(() => ms)));
+  host.entities.host(Mails);
+  await hosts.sim.run(host.entities.at(Mails, "large").start(8_000));
+  await hosts.sim.advance(7_900);
+  const small = host.entities.at(Mails, "small");
+  const send = hosts.job(async () => {
+    await host.sleep(200);
+    await small.start(50);
+    await host.sleep(200);
+    return await small.result();
+  });
+  const sent = ask(host.spawn()).run(send);
+  await hosts.durationOf(host.system.shutdown());
+  assertEquals(await sent, 50);
+});
+
 test("close() begins no step that last took longer than the time left", async () => {
   using hosts = new Hosts();
   const host = await hosts.start("a");
