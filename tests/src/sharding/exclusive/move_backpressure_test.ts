@@ -228,6 +228,22 @@ const CALLERS: Record<string, Caller> = {
   "an ask from another node has begun": (_feeders, web) => ask(web.at(Feeders, "a")).feedList(FEED),
   "a tell from another node waits for room": (_feeders, web) => fill(web),
   "an ask waits for room": (feeders) => Promise.all([fill(feeders), ask(feeders.at(Feeders, "a")).ticket()]),
+  "it keeps an actor waiting that an ask waits for": (feeders) => {
+    class Relay extends MethodActor {
+      async relay(): Promise<void> {
+        await fill(feeders);
+      }
+      status(): void {}
+    }
+    const relay = feeders.system.spawn(() => new Relay());
+    tell(relay).relay();
+    return ask(relay).status();
+  },
+  "it stops": (feeders) => {
+    const feeder = feeders.system.spawn(() => new Feeder(feeders));
+    tell(feeder).feedList(FEED);
+    return feeders.system.stop(feeder, { drain: true });
+  },
   "its node closes": async (feeders) => {
     await tell(feeders.at(Feeders, "a")).ticket();
     const fed = ask(feeders.at(Feeders, "a")).feedList(FEED);
