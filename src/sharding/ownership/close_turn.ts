@@ -8,7 +8,6 @@
  * @module
  */
 
-import { AskTimeoutError } from "../../actor/errors/ask_timeout_error.ts";
 import type { Cell } from "../../actor/runtime/life/cell.ts";
 import { hasMessages, hasWork, owesReply } from "../../actor/runtime/life/pending_work.ts";
 import { someCell } from "../../actor/runtime/life/scope.ts";
@@ -98,23 +97,25 @@ export class CloseTurn {
 
   /** Resolves when all other `nodes` have answered, or enough of them to know that each kind has a successor. */
   async #askAll(nodes: readonly string[], signal: AbortSignal): Promise<Standings> {
+    const { peers, context: { clock } } = this.#sharding;
+    const others = nodes.filter((node) => node !== peers.self);
     const standings = new Map<string, Standing>();
     const enough = Promise.withResolvers<void>();
-    const answers = nodes.filter((node) => node !== this.#sharding.peers.self).map(async (node) => {
+    const answers = others.map(async (node) => {
       standings.set(node, await this.#ask(node, signal));
       if (this.#hasSuccessors(standings)) enough.resolve();
     });
-    await Promise.race([Promise.all(answers), enough.promise]);
-    return standings;
+    await waitAtMost(clock, ANSWER_MS, Promise.race([Promise.all(answers), enough.promise]));
+    return new Map(others.map((node) => [node, standings.get(node) ?? "open"]));
   }
 
   async #ask(node: string, signal: AbortSignal): Promise<Standing> {
-    const options = { timeout: ANSWER_MS, signal, about: { target: node, messageType: "standing" } };
+    const options = { timeout: Infinity, signal, about: { target: node, messageType: "standing" } };
     try {
       const response = await this.#sharding.peers.ask(node, { type: "standing" }, options);
       return response.kind === "reply" ? response.value as Standing : "open";
-    } catch (error) {
-      return error instanceof AskTimeoutError ? "open" : "closed";
+    } catch {
+      return "closed";
     }
   }
 

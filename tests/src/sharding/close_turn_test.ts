@@ -2,6 +2,7 @@
 
 import { assertEquals, assertLess } from "@std/assert";
 import { type AddrOf, ask, tell } from "../../../mod.ts";
+import { ClusterNode } from "../../../cluster/mod.ts";
 import { entity } from "../../../src/durable/mod.ts";
 import { test } from "../../support/pure.ts";
 import { type Host, Hosts, type Runner, Runners } from "../../support/stopping_hosts.ts";
@@ -48,6 +49,15 @@ test("a shutdown without work takes under a tenth of a second, also on the last 
   const nodes = await hosts.startNodes(NAMES, { hasStore: false });
   for (const { system } of nodes.toReversed()) assertLess(await hosts.durationOf(system.shutdown()), 100);
   assertEquals(hosts.log, []);
+});
+
+test("the only host of a kind waits a second for a silent member", async () => {
+  using hosts = new Hosts();
+  const host = await hosts.start("a", { isNode: true, hasStore: false });
+  await hosts.sim.start("silent", (process) => new ClusterNode("silent", process.addr, process).join(["a:7000"]));
+  await hosts.sim.advance(2_000);
+  hosts.sim.pause("silent");
+  assertLess(await hosts.durationOf(host.system.shutdown()), 1_200);
 });
 
 test("the only host of a kind waits for a caller that gets the same signal", async () => {
