@@ -18,3 +18,4 @@ await import("../src/entities/opening/unhandled_rejections_test.ts");
 await import("../src/entities/reload/hot_reload_test.ts");
 await import("../src/entities/reload/in_memory_saves_test.ts");
 await import("../src/entities/replica/transport_test.ts");
+await import("../src/keyed/actors/key_admission_test.ts");

@@ -4,6 +4,7 @@ await import("../support/quiet.ts");
 await import("../src/testing/check_histories_test.ts");
 await import("../src/testing/cluster/invariant_checker_test.ts");
 await import("../src/testing/cluster/network_test.ts");
+await import("../src/testing/cluster/real_time_test.ts");
 await import("../src/testing/cluster/simulation_test.ts");
 await import("../src/testing/cluster/simulator_test.ts");
 await import("../src/testing/cluster/slow_hosts_test.ts");
