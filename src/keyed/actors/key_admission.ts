@@ -5,8 +5,10 @@
  * halfway between the last live size and the limit, and may finish as late as three quarters of the way. So:
  *
  * - The heap counts as full only beyond what garbage can reach from the last live size that was seen.
- * - Actors that end in a full heap free nothing that can be measured, and refusals would never cause a collection. So
- *   new keys may take their places, until the heap has grown by more than it takes to cause one.
+ * - Data that is dropped in a full heap frees nothing that can be measured, and refusals would never cause a
+ *   collection. So new keys may take the places of ended actors. Any number may start if half of the actors have ended,
+ *   or if the heap has filled too suddenly for keys to be the cause. Either lasts until the heap has grown by more than
+ *   it takes to cause a collection.
  *
  * All shares are of the old generation's limit.
  * @module
@@ -29,8 +31,11 @@ const YOUNG_SHARE = 0.05;
 /** Below this share, the generations are not told apart, which is slow. */
 const LOW_SHARE = 0.4;
 
-/** How much of the way from a full heap to the limit the keys in the places of ended ones may take. */
-const REPLACEMENT_REACH = 2 / 3;
+/** A rise by this share within about this many new keys is the work of something else, such as a large report. */
+const SUDDEN = { share: 0.2, keys: 100 } as const;
+
+/** How much of the way from a full heap to the limit new keys may take. */
+const GROWTH_REACH = 2 / 3;
 
 /** The figures of a heap, in bytes. */
 export interface HeapGauge {
@@ -43,13 +48,17 @@ export interface HeapGauge {
 export class KeyAdmission {
   readonly #heap: HeapGauge;
   #actors = 0;
-  /** The most actors since the heap last had room. */
+  /** The most actors since the heap last had room, or since half of them last ended. */
   #places = 0;
-  /** The share of the old generation up to which places are filled again. */
-  #replacementLimit: number | undefined;
+  /** Whether the actors may exceed those places. */
+  #isUncounted = false;
+  /** The share of the old generation up to which a full heap admits keys. */
+  #growthLimit: number | undefined;
   /** The share of the old generation after the last collection that was seen, and its highest share since. */
   #live = 0;
   #peak = Infinity;
+  /** The moving average of the share in use, over the last keys that found room. */
+  #recent = 0;
 
   constructor(heap: HeapGauge) {
     this.#heap = heap;
@@ -71,13 +80,21 @@ export class KeyAdmission {
     const old = used < LOW_SHARE ? used : used - this.#heap.youngUsed() / limit;
     const full = this.#fullShareAt(old);
     if (old <= full && used <= full + YOUNG_SHARE) {
-      this.#places = this.#actors;
-      this.#replacementLimit = undefined;
+      this.#recent += (used - this.#recent) / SUDDEN.keys;
+      this.#reset(false);
       return true;
     }
-    if (this.#actors === this.#places) return false;
-    this.#replacementLimit ??= old + REPLACEMENT_REACH * (1 - old);
-    return old < this.#replacementLimit;
+    if (this.#actors < this.#places / 2) this.#reset(true);
+    if (used - this.#recent > SUDDEN.share) this.#isUncounted = true;
+    if (this.#actors === this.#places && !this.#isUncounted) return false;
+    this.#growthLimit ??= old + GROWTH_REACH * (1 - old);
+    return old < this.#growthLimit;
+  }
+
+  #reset(isUncounted: boolean): void {
+    this.#places = this.#actors;
+    this.#isUncounted = isUncounted;
+    this.#growthLimit = undefined;
   }
 
   /** Notes the share of the old generation that is in use, and returns the share at which it is full. */

@@ -1,7 +1,8 @@
 // New keys while the heap is nearly full.
 
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { ask, MailboxFullError, tell } from "@cinema/cinema";
+import { assertEquals, assertRejects, assertStringIncludes, fail } from "@std/assert";
+import { ask, MailboxClosedError, MailboxFullError, tell } from "@cinema/cinema";
+import { Entities } from "@cinema/cinema/keyed";
 import { KeyAdmission, keyAdmission } from "../../../../src/keyed/actors/key_admission.ts";
 import { heavyTest } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
@@ -9,7 +10,7 @@ import { runProgram } from "../../../support/program.ts";
 import { test } from "../../../support/pure.ts";
 import { HANDOVER, KEYS, Lists, testBoth, testWithoutStore } from "../../sharding/exclusive/fleet.ts";
 
-/** An admission for a heap of 100 bytes, which has admitted ten actors. */
+/** An admission for a heap of 100 bytes, which has admitted ten actors, and has then been 80 % full for a while. */
 function admissionWithTenActors(): { heap: { old: number; young: number }; admission: KeyAdmission } {
   const heap = { old: 0, young: 0 };
   const admission = new KeyAdmission({
@@ -18,6 +19,8 @@ function admissionWithTenActors(): { heap: { old: number; young: number }; admis
     youngUsed: () => heap.young,
   });
   for (let n = 0; n < 10; n++) if (admission.admits()) admission.actorStarted();
+  heap.old = 80;
+  for (let n = 0; n < 1_000; n++) admission.admits();
   return { heap, admission };
 }
 
@@ -54,6 +57,30 @@ test("garbage may fill more of a heap in which a collection has left much live d
     flood: admitsAfter([84, 70, 86]),
     afterLessLiveData: admitsAfter([84, 60, 91, 20, 86]),
   }, { garbage: true, beyondGarbage: false, beyondMaximum: false, flood: false, afterLessLiveData: false });
+});
+
+test("once most actors have ended, a full heap admits more keys than those, and may grow again", () => {
+  const { heap, admission } = admissionWithTenActors();
+  heap.old = 88;
+  admission.actorEnded();
+  admission.admits();
+  heap.old = 97;
+  for (let n = 0; n < 8; n++) admission.actorEnded();
+  let admitted = 0;
+  for (; admitted < 20 && admission.admits(); admitted++) admission.actorStarted();
+  assertEquals(admitted, 20);
+});
+
+test("a heap that has filled suddenly admits keys until it has grown without a collection", () => {
+  let used = 10;
+  const admission = new KeyAdmission({ limit: () => 100, used: () => used, youngUsed: () => 0 });
+  const admitsAt = (share: number) => {
+    used = share;
+    const admits = admission.admits();
+    if (admits) admission.actorStarted();
+    return admits;
+  };
+  assertEquals([10, 88, 88, 95, 97].map(admitsAt), [true, true, true, true, false]);
 });
 
 test("each actor that ends in a full heap makes room for one new key", () => {
@@ -127,6 +154,28 @@ testBoth("a full heap refuses no key that moves in", async (fleet) => {
   await fleet.add(next, "y");
   await fleet.sim.run(stopped);
   assertEquals(await fleet.read(next, KEYS), ["x,y"]);
+});
+
+testWithoutStore("a full heap refuses no key that moves in with only its tells", async (fleet) => {
+  const web = await fleet.start("web");
+  const old = await fleet.start("old", {});
+  const list = tell(web.entities.at(Lists, "a"));
+  await fleet.sim.run(Promise.all(Array.from({ length: 100 }, () => list.add({ item: "x", ms: 100 }))));
+  using _ = fillHeap();
+  await fleet.start("next", {});
+  await fleet.sim.run(old.entities.close());
+  assertEquals(await fleet.sim.run(list.add({ item: "y" })), "sent");
+  await fleet.sim.advance(10_000);
+  assertEquals(fleet.lives.flatMap(({ items }) => items).length, 101);
+});
+
+test("a call to a new key fails as closed after the close, also in a full heap", async () => {
+  const entities = await Entities.open();
+  entities.hostInMemory(Lists, () => fail("No actor may start"));
+  const list = ask(entities.at(Lists, "a"));
+  await entities.close();
+  using _ = fillHeap();
+  await assertRejects(() => list.read(), MailboxClosedError);
 });
 
 needs("run");
