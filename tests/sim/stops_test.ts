@@ -195,7 +195,8 @@ async function check(seed: number): Promise<void> {
   const stop = async (name: string) => {
     const startedAt = sim.now;
     await program.stops[name]!(timeout);
-    const limitMs = timeout + (name === "entities" ? 1_000 : 0);
+    // Without troubles, no stage may wait for a share of the timeout.
+    const limitMs = troubles.length === 0 ? timeout / 2 : timeout + (name === "entities" ? 1_000 : 0);
     assertLessOrEqual(sim.now - startedAt, limitMs + 20, `${name} is late; ${about}`);
   };
   if (isConcurrent) await sim.run(Promise.all(order.map(({ name }) => stop(name))));

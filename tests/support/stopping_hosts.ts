@@ -104,6 +104,8 @@ interface HostOptions {
   readonly isNode?: boolean;
   /** Whether it has the store, and hosts `Ledgers`. */
   readonly hasStore?: boolean;
+  /** If false, the test chooses its kinds. */
+  readonly hostsKinds?: boolean;
   /** The hook of its `Runners`. */
   readonly stopped?: (host: Host) => unknown;
 }
@@ -121,12 +123,16 @@ export class Hosts implements Disposable {
   }
 
   /** Starts a process that hosts `Runners`. */
-  start(name: string, { isNode = false, hasStore = true, stopped }: HostOptions = {}): Promise<Host> {
+  start(
+    name: string,
+    { isNode = false, hasStore = true, hostsKinds = true, stopped }: HostOptions = {},
+  ): Promise<Host> {
     return this.sim.start(name, async (process) => {
       const node = isNode ? new ClusterNode(name, process.addr, process) : undefined;
       await node?.join([this.#seed ??= process.addr]);
       const options = { node, ...hasStore && { store: process.reach(this.#store) } };
       const host = new Host(await Entities.open(new ActorSystem(process), options), this.#scripts);
+      if (!hostsKinds) return host;
       host.entities.hostInMemory(Runners, () => host.make(stopped && (() => stopped(host))));
       if (hasStore) host.entities.host(Ledgers, () => new Ledger(host));
       return host;

@@ -15,6 +15,7 @@ import { runtimeOf } from "../../actor/system.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { watchFrozenTime } from "../../base/waiting/frozen_time.ts";
 import { WAIT_SHARE } from "../../base/waiting/stop_deadline.ts";
+import { InMemoryKind } from "../../keyed/actors/in_memory_kind.ts";
 import type { Sharding } from "./sharding.ts";
 
 /** The pause before each question of a last host. Within the first, its callers may get the same signal. */
@@ -24,17 +25,25 @@ const POLL_MS = 80;
 const ANSWER_MS = 1_000;
 
 /**
- * How far a node's close has come. A `"finishing"` node has not reached its turn, and a `"leaving"` one is past it.
- * In between, the last host of a kind is `"last-busy"` while it has work that may call other nodes.
+ * How far a node's close has come. A `"finishing"` node has not reached its turn, and a `"leaving"` one is past it. The
+ * last host of a kind is `"last-busy"` or `"last-idle"` while it waits, and `"last-leaving"` afterwards.
  */
-export type Standing = "open" | "finishing" | "last-busy" | "last-idle" | "leaving" | "closed";
+type Progress = "open" | "finishing" | "leaving" | "last-busy" | "last-idle" | "last-leaving" | "closed";
+
+/** A node's answer to another one that closes. */
+export interface Standing {
+  readonly progress: Progress;
+  readonly hostsDurableKinds?: boolean;
+}
 
 type Standings = ReadonlyMap<string, Standing>;
+
+const OPEN: Standing = { progress: "open" };
 
 /** A node's place among the nodes that close at the same time. */
 export class CloseTurn {
   readonly #sharding: Sharding;
-  #place: "last" | "leaving" | undefined;
+  #place: "last" | "last-leaving" | "leaving" | undefined;
   #wasAsked = false;
 
   constructor(sharding: Sharding) {
@@ -44,13 +53,12 @@ export class CloseTurn {
   /** Answers the question of a closing node. */
   answer(): Standing {
     this.#wasAsked = true;
-    if (this.#place === "last") return this.#isBusy() ? "last-busy" : "last-idle";
-    return this.#place ?? (this.#sharding.context.deadline.isSet ? "finishing" : "open");
+    return { progress: this.#progress(), hostsDurableKinds: this.#hostsDurableKinds() };
   }
 
-  /** Goes on without a wait. */
+  /** Goes on without a further wait. */
   pass(): undefined {
-    this.#place = "leaving";
+    this.#place = this.#place === "last" ? "last-leaving" : "leaving";
   }
 
   /** Waits while other closing nodes need this one, for at most half of the timeout. Returns undefined if none can. */
@@ -78,14 +86,28 @@ export class CloseTurn {
       this.#place = "last";
       await waitAtMost(clock, POLL_MS, over);
       standings = await this.#askAll(peers.members(), signal);
-      if (!standings.values().some((standing) => this.#mayCallHere(standing))) return;
+      if (!standings.values().some((standing) => this.#waitsFor(standing))) return;
     }
   }
 
-  /** The last hosts of two kinds wait for each other only while one of them is busy. */
-  #mayCallHere(standing: Standing): boolean {
-    if (standing === "last-idle") return this.#isBusy();
-    return standing !== "open" && standing !== "closed";
+  #progress(): Progress {
+    if (this.#place === "last") return this.#isBusy() ? "last-busy" : "last-idle";
+    return this.#place ?? (this.#sharding.context.deadline.isSet ? "finishing" : "open");
+  }
+
+  /**
+   * The last hosts of two kinds wait for each other while one of them is busy. Then they close together, except that
+   * durable actors stay open for the hooks of a node that has none.
+   */
+  #waitsFor({ progress, hostsDurableKinds }: Standing): boolean {
+    if (progress === "open" || progress === "closed") return false;
+    if (progress !== "last-idle" && progress !== "last-leaving") return true;
+    if (!hostsDurableKinds && this.#hostsDurableKinds()) return true;
+    return progress === "last-idle" && this.#isBusy();
+  }
+
+  #hostsDurableKinds(): boolean {
+    return this.#sharding.hosted.values().some((hosting) => !(hosting instanceof InMemoryKind));
   }
 
   /** An actor that only owes a reply may hold a long poll, and so does not count. */
@@ -106,25 +128,25 @@ export class CloseTurn {
       if (this.#hasSuccessors(standings)) enough.resolve();
     });
     await waitAtMost(clock, ANSWER_MS, Promise.race([Promise.all(answers), enough.promise]));
-    return new Map(others.map((node) => [node, standings.get(node) ?? "open"]));
+    return new Map(others.map((node) => [node, standings.get(node) ?? OPEN]));
   }
 
   async #ask(node: string, signal: AbortSignal): Promise<Standing> {
     const options = { timeout: Infinity, signal, about: { target: node, messageType: "standing" } };
     try {
       const response = await this.#sharding.peers.ask(node, { type: "standing" }, options);
-      return response.kind === "reply" ? response.value as Standing : "open";
+      return response.kind === "reply" ? response.value as Standing : OPEN;
     } catch {
-      return "closed";
+      return { progress: "closed" };
     }
   }
 
   /** Of two nodes that are both finishing, the one with the greater id stays longer. */
   #hasSuccessors(standings: Standings): boolean {
     return this.#hasHostOfEachKind((node) => {
-      const standing = standings.get(node);
-      if (standing === "finishing") return node > this.#sharding.peers.self;
-      return standing === "open" || standing === "last-busy" || standing === "last-idle";
+      const progress = standings.get(node)?.progress;
+      if (progress === "finishing") return node > this.#sharding.peers.self;
+      return progress === "open" || progress === "last-busy" || progress === "last-idle";
     });
   }
 

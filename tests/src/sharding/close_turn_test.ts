@@ -5,7 +5,7 @@ import { type AddrOf, ask, tell } from "../../../mod.ts";
 import { ClusterNode } from "../../../cluster/mod.ts";
 import { entity } from "../../../src/durable/mod.ts";
 import { test } from "../../support/pure.ts";
-import { type Host, Hosts, type Runner, Runners } from "../../support/stopping_hosts.ts";
+import { type Host, Hosts, Ledger, Ledgers, type Runner, Runners } from "../../support/stopping_hosts.ts";
 
 const NAMES = ["a", "b", "c"];
 
@@ -89,6 +89,25 @@ test("the last hosts of two kinds wait for the work that passes between them", a
   await hosts.durationOf(Promise.all([a.system.shutdown(), b.system.shutdown()]));
   assertEquals(counts, [1, 2, 3, 4]);
 });
+
+for (const hostsOwnLedgers of [false, true]) {
+  test(`keys save to the only replica while both close (with durable actors of their own: ${hostsOwnLedgers})`, async () => {
+    using hosts = new Hosts();
+    const [web, replica] = await hosts.startNodes(["web", "replica"], { hostsKinds: false }) as [Host, Host];
+    let saved = 0;
+    const save = () => ask(web.entities.at(Ledgers, "all")).add({ count: 1 }).then(() => saved++);
+    const Rooms = entity<Runner>("room");
+    web.entities.hostInMemory(Runners, () => web.make(save));
+    if (hostsOwnLedgers) web.entities.host(entity<Ledger>("own"), () => new Ledger(web));
+    replica.entities.host(Ledgers, () => new Ledger(replica));
+    // Two hosts of durable actors close together, so the saves need a replica that takes its time.
+    replica.entities.hostInMemory(Rooms, () => replica.make(() => replica.sleep(hostsOwnLedgers ? 1_000 : 0)));
+    await hosts.sim.advance(2_000);
+    for (const kind of [Runners, Rooms]) await hosts.sim.run(ask(web.entities.at(kind, "one")).next());
+    await hosts.durationOf(Promise.all([replica.entities.close(), web.sleep(50).then(() => web.entities.close())]));
+    assertEquals(saved, 1);
+  });
+}
 
 test("the last hosts of two kinds do not wait for each other while they are idle", async () => {
   using hosts = new Hosts();
