@@ -1,5 +1,6 @@
 /**
- * Checks that a graceful stop changes no result of random programs. The arguments are the number of seeds and the first.
+ * Checks that a graceful stop changes no result of random programs. The arguments are the number of seeds and the
+ * first.
  * @module
  */
 

@@ -1,6 +1,7 @@
 /**
- * Three real processes get SIGTERM while they work on orders: one after another in a rolling deployment, and then all at
- * once. It is a part of `deno task test:slow deployments`. Arguments choose the cases that have them all in their names.
+ * Three real processes get SIGTERM while they work on orders: one after another in a rolling deployment, and then all
+ * at once. It is a part of `deno task test:slow deployments`. Arguments choose the cases that have them all in their
+ * names.
  * @module
  */
 
