@@ -7,6 +7,7 @@ import {
   type Fleet,
   HANDOVER,
   type HostOptions,
+  List,
   Lists,
   type Member,
   testBoth,
@@ -117,11 +118,12 @@ testWithoutStore("the tells of an actor that never got its key move behind those
 });
 
 testWithoutStore("the last host handles the tells that arrive after its close has begun", async (fleet) => {
-  const { old } = await startBacklog(fleet, 70, { stopMs: 1_000 });
+  const { old, list } = await startBacklog(fleet, 52, { stopMs: 1_000 });
+  await fleet.sim.run(Promise.all(numbers(18, 52).map((item) => tell(list).add({ item }))));
   const last = await fleet.start("new", {});
   old.entities.close();
   await fleet.sim.advance(5_300);
-  await fleet.sim.run(last.entities.close());
+  await fleet.sim.run(last.entities.close({ timeout: 1_200 }));
   assertEquals(handled(fleet), numbers(70));
 });
 
@@ -154,22 +156,27 @@ testWithoutStore("a mailbox of asks is not cut at half of a close", async (fleet
   assertEquals(handledBy(fleet), { old: numbers(70) });
 });
 
-testWithoutStore("tells move if a close has run out of time before its shards begin to move", async (fleet) => {
-  const { old } = await startBacklog(fleet, 150);
-  await fleet.start("new", {});
-  await fleet.sim.run(old.system.shutdown({ timeout: 300 }));
-  await fleet.sim.advance(20_000);
-  assertEquals(handled(fleet).slice(-140), numbers(140, 10));
-});
-
-testWithoutStore("the tells behind a handler that hangs move", async (fleet) => {
+testWithoutStore("tells move if a shutdown aborts their actor before its shard begins to move", async (fleet) => {
   const { old, list } = await startBacklog(fleet, 0);
   tell(list).add({ item: "hung", ms: 60_000 });
   await fleet.sim.run(Promise.all(numbers(5).map((item) => tell(list).add({ item }))));
   await fleet.start("new", {});
-  await fleet.sim.run(old.entities.close());
+  const ordinary = old.system.spawn(() => new List({ key: "", node: "old", items: [], hasEnded: false }, {}));
+  for (const item of numbers(100)) tell(ordinary).add({ item, ms: 100 });
+  await fleet.sim.run(old.system.shutdown());
   await fleet.sim.advance(1_000);
   assertEquals(handled(fleet), numbers(5));
+});
+
+testWithoutStore("the tells behind a handler that hangs move, and an earlier ask fails", async (fleet) => {
+  const { old, list } = await startBacklog(fleet, 0);
+  tell(list).add({ item: "hung", ms: 60_000 });
+  const asked = ask(list).add({ item: "overtaken" }, { timeout: 60_000 }).catch(({ outcome }) => outcome);
+  await fleet.sim.run(Promise.all(numbers(5).map((item) => tell(list).add({ item }))));
+  await fleet.start("new", {});
+  await fleet.sim.run(old.entities.close());
+  await fleet.sim.advance(1_000);
+  assertEquals({ handled: handled(fleet), asked: await asked }, { handled: numbers(5), asked: "not-delivered" });
 });
 
 testWithoutStore("the tells behind a handler that outlasts its stopTimeout move in a join", async (fleet) => {

@@ -106,7 +106,8 @@ for (const [when, afterMs] of [["its old actor drains", 0], ["it works through i
     await fleet.sim.advance(afterMs);
     const results = numbers(100).map((item) => tell(web.entities.at(Lists, "a")).add({ item }));
     await fleet.sim.advance(100);
-    await fleet.sim.run(web.entities.close());
+    await fleet.sim.run(web.entities.close({ timeout: 1_000 }));
+    fleet.sim.crash("web");
     await fleet.sim.advance(15_000);
     assertEquals(new Set(await Promise.all(results)), new Set(["sent"]));
     assertEquals(itemsOf(fleet), numbers(100));
