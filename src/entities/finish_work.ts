@@ -1,5 +1,5 @@
 /**
- * The stage of `keyed/closing.ts`, in which the running steps and async handlers end.
+ * The stage of `keyed/close_stages.ts`, in which the running steps and async handlers end.
  * @module
  */
 

@@ -70,7 +70,7 @@ export interface KeyedRouter extends OperationRoutes, RouterStages {
   hasSuccessor?(kind: string): boolean;
 }
 
-/** A router's part in each stage of a close; see `entities/keyed/closing.ts`. Undefined means that nothing waits. */
+/** A router's part in each stage of a close; see `entities/keyed/close_stages.ts`. Undefined means no wait. */
 export interface RouterStages {
   /** Orders the closes of a kind's hosts; undefined without a cluster. */
   readonly turn?: { wait(): Promise<void> | undefined; pass(): undefined };

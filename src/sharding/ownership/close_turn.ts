@@ -8,9 +8,7 @@
  * @module
  */
 
-import type { Cell } from "../../actor/runtime/life/cell.ts";
-import { hasMessages, hasWork, owesReply } from "../../actor/runtime/life/pending_work.ts";
-import { someCell } from "../../actor/runtime/life/scope.ts";
+import { beginFinishing } from "../../actor/runtime/life/drain.ts";
 import { runtimeOf } from "../../actor/system.ts";
 import { waitAtMost } from "../../base/waiting/delay.ts";
 import { watchFrozenTime } from "../../base/waiting/frozen_time.ts";
@@ -45,6 +43,8 @@ export class CloseTurn {
   readonly #sharding: Sharding;
   #place: "last" | "last-leaving" | "leaving" | undefined;
   #wasAsked = false;
+  /** The messages that this node had when it became the last host. Later traffic may never end. */
+  #acceptedWork: ReturnType<typeof beginFinishing>;
 
   constructor(sharding: Sharding) {
     this.#sharding = sharding;
@@ -73,17 +73,21 @@ export class CloseTurn {
     const stopWatching = watchFrozenTime(runtimeOf(system), () => over.resolve());
     return Promise.race([this.#waitWhileNeeded(abort.signal, over.promise), over.promise]).finally(() => {
       this.pass();
+      this.#acceptedWork?.end();
       stopWatching();
       abort.abort();
     });
   }
 
   async #waitWhileNeeded(signal: AbortSignal, over: Promise<void>): Promise<void> {
-    const { peers, hosted, context: { clock } } = this.#sharding;
+    const { peers, hosted, context: { clock, system } } = this.#sharding;
     const hosts = new Set(hosted.keys().flatMap((kind) => peers.hosts(kind).keys()));
     let standings = await this.#askAll([...hosts], signal);
     while (!this.#hasSuccessors(standings) && !signal.aborted) {
-      this.#place = "last";
+      if (this.#place !== "last") {
+        this.#place = "last";
+        this.#acceptedWork = beginFinishing({ runtime: runtimeOf(system) }, "accepted-messages");
+      }
       await waitAtMost(clock, POLL_MS, over);
       standings = await this.#askAll(peers.members(), signal);
       if (!standings.values().some((standing) => this.#waitsFor(standing))) return;
@@ -91,7 +95,7 @@ export class CloseTurn {
   }
 
   #progress(): Progress {
-    if (this.#place === "last") return this.#isBusy() ? "last-busy" : "last-idle";
+    if (this.#place === "last") return this.#isBusy ? "last-busy" : "last-idle";
     return this.#place ?? (this.#sharding.context.deadline.isSet ? "finishing" : "open");
   }
 
@@ -103,18 +107,15 @@ export class CloseTurn {
     if (progress === "open" || progress === "closed") return false;
     if (progress !== "last-idle" && progress !== "last-leaving") return true;
     if (!hostsDurableKinds && this.#hostsDurableKinds()) return true;
-    return progress === "last-idle" && this.#isBusy();
+    return progress === "last-idle" && this.#isBusy;
+  }
+
+  get #isBusy(): boolean {
+    return this.#acceptedWork?.hasEnded === false;
   }
 
   #hostsDurableKinds(): boolean {
     return this.#sharding.hosted.values().some((hosting) => !(hosting instanceof InMemoryKind));
-  }
-
-  /** An actor that only owes a reply may hold a long poll, and so does not count. */
-  #isBusy(): boolean {
-    const { system, eventLoop } = this.#sharding.context;
-    const isBusy = (cell: Cell) => owesReply(cell) ? hasMessages(cell) : hasWork(cell);
-    return eventLoop.hasSteps || someCell({ runtime: runtimeOf(system) }, isBusy);
   }
 
   /** Resolves when all other `nodes` have answered, or enough of them to know that each kind has a successor. */

@@ -72,22 +72,38 @@ test("the only host of a kind waits for a caller that gets the same signal", asy
   assertEquals(await reply, 1);
 });
 
-test("the last hosts of two kinds wait for the work that passes between them", async () => {
-  using hosts = new Hosts();
-  const [a, b] = await hosts.startNodes(["a", "b"], { hasStore: false }) as [Host, Host];
-  const Orders = entity<Runner>("order");
+/** Two nodes, of which `a` is the only host of the orders, and `b` of the stock. */
+async function startShop(hosts: Hosts) {
+  const [a, b] = await hosts.startNodes(["a", "b"], { hasStore: false, hostsKinds: false }) as [Host, Host];
   const Stocks = entity<Runner>("stock");
-  a.entities.hostInMemory(Orders, () => a.make());
+  a.entities.hostInMemory(Runners, () => a.make());
   b.entities.hostInMemory(Stocks, () => b.make());
   await hosts.sim.advance(2_000);
+  return { a, b, orders: a.entities.at(Runners, "orders"), stock: a.entities.at(Stocks, "tea") };
+}
+
+test("the last host of a kind waits for the accepted messages of another last host", async () => {
+  using hosts = new Hosts();
+  const { a, b, orders, stock } = await startShop(hosts);
   const counts: number[] = [];
-  const confirm = hosts.job(async () => counts.push(await ask(a.entities.at(Orders, "log")).next()));
-  const reserve = hosts.job(() => b.sleep(300).then(() => tell(b.entities.at(Orders, "desk")).run(confirm)));
-  const order = hosts.job(() => a.sleep(200).then(() => tell(a.entities.at(Stocks, "tea")).run(reserve)));
-  for (let n = 0; n < 4; n++) tell(a.entities.at(Orders, "1")).run(order);
+  const order = hosts.job(() => a.sleep(200).then(async () => counts.push(await ask(stock).next())));
+  for (let n = 0; n < 4; n++) tell(orders).run(order);
   await hosts.sim.advance(50);
   await hosts.durationOf(Promise.all([a.system.shutdown(), b.system.shutdown()]));
   assertEquals(counts, [1, 2, 3, 4]);
+});
+
+test("outside traffic does not keep the last hosts of two kinds from closing", async () => {
+  using hosts = new Hosts();
+  const { a, b, orders } = await startShop(hosts);
+  const order = hosts.job(() => a.sleep(50));
+  const call = async (): Promise<void> => {
+    for (;;) await ask(orders).run(order);
+  };
+  call().catch(String);
+  await hosts.sim.advance(120);
+  const stops = [a, b].map(({ system }) => system.shutdown({ timeout: Infinity }));
+  assertLess(await hosts.durationOf(Promise.all(stops)), 1_000);
 });
 
 for (const hostsOwnLedgers of [false, true]) {

@@ -1,7 +1,7 @@
 /**
  * The stages of `system.shutdown()`, in their order. All share the deadline of `beginShutdown`.
  *
- * 1. The entities close, until only their durable actors are left; see `entities/keyed/closing.ts`.
+ * 1. The entities close, until only their durable actors are left; see `entities/keyed/close_stages.ts`.
  * 2. The ordinary actors finish their work.
  * 3. The ordinary actors stop, and their `stopped` hooks may save to the durable actors.
  * 4. The entities finish their close.
