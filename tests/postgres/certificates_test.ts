@@ -1,9 +1,12 @@
 // Which certificates of a server a PostgreSQL URL accepts.
 
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
+// @ts-types="@types/pg"
+import pg from "pg";
 import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { connectTo } from "../../src/entities/replica/database_url.ts";
+import { checkTlsSettings } from "../../src/store/postgres/client_check.ts";
 import { certificateTable, opensslTest } from "../security/certificate_table.ts";
 import { until } from "../support/patience.ts";
 import { pretendDeno } from "../support/pretend.ts";
@@ -54,4 +57,14 @@ Deno.test("a URL that verifies its server gives no client on Deno before 2.9.10,
   const url = "postgres://ada:secret@127.0.0.1:1/shop?connect_timeout=30&sslmode=";
   assertThrows(() => connectTo(`${url}verify-full`, parts), Error, "Upgrade to Deno 2.9.10");
   connectTo(`${url}require`, parts);
+});
+
+Deno.test("a pool of npm:pg is refused on Deno before 2.9.10 if its URL makes it verify the server", () => {
+  using _ = pretendDeno("2.9.6");
+  const check = (mode: string) => {
+    checkTlsSettings(new pg.Pool({ connectionString: `postgres://ada@127.0.0.1:1/shop?sslmode=${mode}` }) as object);
+  };
+  assertThrows(() => check("verify-full"), Error, "Upgrade to Deno 2.9.10");
+  check("no-verify");
+  check("disable");
 });

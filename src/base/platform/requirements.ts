@@ -18,11 +18,13 @@ export function checkRuntime(): void {
 /**
  * Throws on Deno before 2.9.10, which accepts some certificates that a private authority has never signed. Call it
  * also if the options name no authority, because `tls.setDefaultCACertificates` may have installed one.
+ *
+ * @param isNeeded Whether a certificate will be verified. It is called only on such a Deno.
  */
-export function checkCertificateSupport(): void {
+export function checkCertificateSupport(isNeeded: () => boolean = () => true): void {
   // The user agent would not do here, because shims of the DOM replace `navigator`.
   const version = (globalThis as { Deno?: { version?: { deno: string } } }).Deno?.version?.deno;
-  if (!/^(1\.|2\.[0-8]\.|2\.9\.\d\b)/.test(`${version}`)) return;
+  if (!/^(1\.|2\.[0-8]\.|2\.9\.\d\b)/.test(`${version}`) || !isNeeded()) return;
   throw new Error(
     `Cannot verify certificates on Deno ${version}, which may accept one that your authority has never signed. ` +
       "Upgrade to Deno 2.9.10 or later",

@@ -67,7 +67,7 @@ export function connectTo(
   });
   parts.defer(() => sql.end({ timeout: 1 }));
   // `awaitServer` sends the password before the store checks its client.
-  checkTlsSettings(sql.options);
+  checkTlsSettings(sql);
   return { sql, schema, awaitServer: () => awaitServer(sql) };
 }
 

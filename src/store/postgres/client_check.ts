@@ -19,8 +19,8 @@ const VERSION_3_ERROR_TEXT =
 /** Wraps the program's client. An error never shows the value, which may be a URL or options with a password. */
 export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient {
   const value: unknown = client;
-  const { unsafe, savepoint, query, totalCount, options } = (value ?? {}) as Record<string, unknown>;
-  checkTlsSettings(options ?? {});
+  const { unsafe, savepoint, query, totalCount } = (value ?? {}) as Record<string, unknown>;
+  checkTlsSettings(value ?? {});
   if (typeof unsafe === "function") {
     if (typeof savepoint === "function") throw unsupportedClientError("a transaction");
     if (isBeforeVersion4(client as PostgresJsClient)) throw new TypeError(VERSION_3_ERROR_TEXT);
@@ -35,22 +35,24 @@ export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient
   throw unsupportedClientError(value === undefined || value === null ? `${value}` : `this ${typeof value}`);
 }
 
-/** The options in which both clients keep their TLS settings. Only `pg` has a `connectionString`. */
 interface TlsSettings {
   readonly ssl?: boolean | string | { readonly rejectUnauthorized?: boolean } | null;
-  readonly connectionString?: string;
+}
+
+/** Where both clients keep their TLS settings. */
+interface WithTlsSettings {
+  readonly options?: TlsSettings;
+  /** Only a pool of `pg` has it. Its instances add the settings of the URL and of the environment. */
+  readonly Client?: new (options: TlsSettings) => TlsSettings;
 }
 
 /** Throws if the client would verify a certificate, and this runtime cannot. Call it before the first statement. */
-export function checkTlsSettings(settings: TlsSettings): void {
-  if (verifiesServer(settings)) checkCertificateSupport();
-}
-
-/** Whether a client may verify the certificate of its server. */
-function verifiesServer({ ssl, connectionString = "" }: TlsSettings): boolean {
-  if (/[?&]ssl(rootcert|mode)?=(?!disable|no-verify|false|0)/.test(connectionString)) return true;
-  if (typeof ssl === "object") return ssl !== null && ssl.rejectUnauthorized !== false;
-  return ssl === true || `${ssl}`.startsWith("verify");
+export function checkTlsSettings({ options = {}, Client }: WithTlsSettings): void {
+  checkCertificateSupport(() => {
+    const { ssl } = Client === undefined ? options : new Client(options);
+    if (typeof ssl === "object") return ssl !== null && ssl.rejectUnauthorized !== false;
+    return ssl === true || `${ssl}`.startsWith("verify");
+  });
 }
 
 /** Test values that a client's custom parsers and transforms are likely to alter. */

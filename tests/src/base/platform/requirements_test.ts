@@ -41,14 +41,12 @@ test("a PostgreSQL client is refused on Deno before 2.9.10 only if it verifies i
       return `${error}`.includes(REFUSAL);
     }
   };
-  const url = (query: string) => ({ connectionString: `postgres://db/shop?${query}` });
-  const verifying = [{ ssl: { ca: "" } }, { ssl: true }, { ssl: "verify-full" }, url("sslrootcert=a"), url("ssl=true")];
+  const verifying = [{ ssl: { ca: "" } }, { ssl: true }, { ssl: "verify-full" }];
   const others = [
     {},
     { ssl: null },
     { ssl: "require" },
     { ssl: { rejectUnauthorized: false } },
-    url("sslmode=disable"),
   ];
   assertEquals([...verifying, ...others].filter(isRefused), verifying);
 });
