@@ -1,7 +1,7 @@
 // The tells that a moving key has not handled in time go to its next owner.
 
 import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
-import { ask, MethodActor, registerClass, type SystemEvent, tell } from "../../../../mod.ts";
+import { ask, MethodActor, registerClass, SupervisorStrategy, type SystemEvent, tell } from "../../../../mod.ts";
 import { type DurableContext, DurableMethodActor, entity } from "../../../../src/durable/mod.ts";
 import {
   type Fleet,
@@ -156,16 +156,21 @@ testWithoutStore("a mailbox of asks is not cut at half of a close", async (fleet
   assertEquals(handledBy(fleet), { old: numbers(70) });
 });
 
-testWithoutStore("tells move if a shutdown aborts their actor before its shard begins to move", async (fleet) => {
-  const { old, list } = await startBacklog(fleet, 0);
-  tell(list).add({ item: "hung", ms: 60_000 });
-  await fleet.sim.run(Promise.all(numbers(5).map((item) => tell(list).add({ item }))));
+testWithoutStore("tells move if their mailbox ends in a shutdown before its shard begins to move", async (fleet) => {
+  const old = await fleet.start("old", { strategy: SupervisorStrategy.restart(0, 1_000) });
   await fleet.start("new", {});
+  await fleet.sim.advance(1_000);
+  await fleet.add(old, "first");
+  const { key } = fleet.lives.find(({ node }) => node === "old")!;
+  const list = tell(old.entities.at(Lists, key));
+  list.add({ item: "slow", ms: 1_000 });
+  list.fail();
+  for (const item of numbers(5)) list.add({ item });
   const ordinary = old.system.spawn(() => new List({ key: "", node: "old", items: [], hasEnded: false }, {}));
-  for (const item of numbers(100)) tell(ordinary).add({ item, ms: 100 });
+  tell(ordinary).add({ item: "delays the move", ms: 2_000 });
   await fleet.sim.run(old.system.shutdown());
   await fleet.sim.advance(1_000);
-  assertEquals(handled(fleet), numbers(5));
+  assertEquals(handledBy(fleet, key), { old: ["first", "slow"], new: numbers(5) });
 });
 
 testWithoutStore("the tells behind a handler that hangs move, and an earlier ask fails", async (fleet) => {
