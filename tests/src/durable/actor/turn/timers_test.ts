@@ -203,7 +203,7 @@ async function storeWithPending(migrations: Migration[] = [], type = "note"): Pr
   const message = { ...note("old"), type } as never;
   await process.act("timer", (ctx) => ctx.runLater(HOUR, message, { name: "n" }));
   process.entities.at(Scripts, "sender").trySend(act((ctx) => ctx.tell(Scripts, "tell", message)));
-  await process.run(process.entities.close());
+  await process.run(process.entities.close({ timeout: 0 }));
   return store;
 }
 
