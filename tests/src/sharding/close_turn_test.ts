@@ -56,7 +56,7 @@ test("the only host of a kind waits a second for a silent member", async () => {
   const host = await hosts.start("a", { isNode: true, hasStore: false });
   await hosts.sim.start("silent", (process) => new ClusterNode("silent", process.addr, process).join(["a:7000"]));
   await hosts.sim.advance(2_000);
-  hosts.sim.pause("silent");
+  hosts.sim.pause("silent", 60_000);
   assertLess(await hosts.durationOf(host.system.shutdown()), 1_200);
 });
 
