@@ -125,7 +125,10 @@ export const OUTCOME_CHECKS: readonly Check[] = [
       entities.host(Cards, () => new Card({ points: 0 }));
       entities.host(Orders, async (_, { key, step }) => {
         await step("charge", () => {}, { undo: () => void refunded.push(key) });
-        const ship = () => key === "points" ? undefined : Promise.reject(new Error("HTTP 504"));
+        const ship = () => {
+          if (key === "unstorable") return { track() {} };
+          if (key !== "points") throw new Error("HTTP 504");
+        };
         await step("ship", ship, { irreversible: true, tries: 1 });
         if (key !== "points") return;
         await step("points", async ({ at, attempt }) => {
@@ -158,9 +161,12 @@ export const OUTCOME_CHECKS: readonly Check[] = [
       await dialog.getByText(/a retry loses changes/).waitFor();
       await confirm(page, "Retry");
 
+      await entities.at(Orders, "unstorable").start();
+      await until(async () => await entities.count(Orders, { status: "held" }) === 2);
       await enter(world, "workflows?kind=order&status=held&step=ship");
       await press(page, "Fail a step of all");
       await dialog.getByText(/^For 1 of them: Check in the other system/).waitFor();
+      await dialog.getByText(/^1 left out \(it is held for another cause/).waitFor();
       await dialog.getByLabel("Reason").fill("The carrier has no such parcel");
       await checkLooks(page, "outcome_fail_all");
       await press(dialog, "Fail a step of 1 workflow");

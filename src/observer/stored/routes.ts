@@ -152,7 +152,7 @@ export class StoredRoutes implements Disposable {
       case "workflows.json":
         return await ofKind("workflow", [...FILTER_NAMES, ...PAGE_NAMES, "waits"], listWorkflows);
       case "count.json":
-        return await ofKind("workflow", [...FILTER_NAMES, "details", "action", "version"], countWorkflows);
+        return await ofKind("workflow", [...FILTER_NAMES, "details", "action", "version", "rejection"], countWorkflows);
       case "workflow.json":
         return await ofKind("workflow", ["key", "from", "limit", ...PART_NAMES], readWorkflow);
       case "keys.json":

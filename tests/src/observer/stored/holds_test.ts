@@ -74,6 +74,42 @@ Deno.test("a skip with a rejection fails a step whose effect is unknown, and tak
   assertEquals(refunded, ["lost"]);
 });
 
+Deno.test("a retry gives an irreversible step another attempt only if its preview has shown that hold", async () => {
+  let attempts = 0;
+  const Orders = workflow("order", async (_: void, { step }) => {
+    await step("charge", () => {}, { undo() {} });
+    const ship = () => Promise.reject(new Error(`504 in attempt ${++attempts}`));
+    await step("ship", ship, { irreversible: true, tries: 2, backoff: () => 5_000 });
+  });
+  const { sim, read, post, settle, entities } = await service((worker) => worker.host(Orders));
+  await settle(entities.at(Orders, "1").start());
+  const preview = () => read("count.json?kind=order&action=retry");
+  const attemptsAfter = async ({ count, seenAt, keys }: CountDocument) => {
+    await sim.advance(10_000);
+    await post({ action: "retry", kind: "order", filter: {}, count, seenAt, keys });
+    return attempts;
+  };
+  assertEquals(await attemptsAfter(await preview()), 2);
+  const seenByTwo = await preview();
+  assertEquals([await attemptsAfter(seenByTwo), await attemptsAfter(seenByTwo)], [3, 3]);
+});
+
+Deno.test("a bulk rejection does not refund an order that is held although its step has succeeded", async () => {
+  const refunded: string[] = [];
+  const Orders = workflow("order", async (_: void, { key, step }) => {
+    await step("charge", () => {}, { undo: () => void refunded.push(key) });
+    const ship = () => key === "lost" ? Promise.reject(new Error("504")) : Promise.resolve({ unstorable() {} });
+    await step("ship", ship, { irreversible: true, tries: 1 });
+  });
+  const { read, post, settle, entities } = await service((worker) => worker.host(Orders));
+  for (const key of ["lost", "shipped"]) await settle(entities.at(Orders, key).start());
+  const { keys, exempt } = await read("count.json?kind=order&action=skip&rejection=any");
+  assertEquals([keys, exempt[0].keys], [["lost"], ["shipped"]]);
+  const { body } = await post({ action: "skip", kind: "order", filter: {}, count: 2, step: "ship", rejection: "Lost" });
+  assertMatch(body.errors[0].error, /its step may have succeeded/);
+  assertEquals(refunded, ["lost"]);
+});
+
 Deno.test("a retry confirms a step's identical calls only if its preview has shown that hold", async () => {
   class Card extends DurableMethodActor<{ points: number }> {
     add(): void {

@@ -91,6 +91,15 @@ Deno.test("the result of a bulk repair speaks of its preview, although as many o
   }
 });
 
+Deno.test("a repair does not claim that an order has moved on if it may only have left the range of time", async () => {
+  const { start, read, post } = await shop();
+  await start({ "1 charge": "No boxes" });
+  const { seenAt, keys } = await read("count.json?kind=order&action=cancel");
+  const filter = { since: new Date(seenAt).toJSON() };
+  const { spared } = (await post({ action: "cancel", kind: "order", filter, seenAt, keys })).body;
+  assertEquals(spared, [{ reason: `${MOVED_ON}, or has become too old for the filter`, count: 1, keys: ["1"] }]);
+});
+
 Deno.test("a repair refuses keys that are no list of strings or have no filter, and an empty list changes nothing", async () => {
   const { start, post } = await shop();
   await start({ "1 charge": "No boxes" });
