@@ -58,12 +58,21 @@ export class StandstillWatch {
     tell.to.runtime.deadlines.add(new Check(0, () => this.#checkPromptly(), () => false));
   }
 
-  #checkLater({ runtime: { clock, deadlines } }: Cell, delayMs: number, isInBackground = false): void {
+  #checkLater(cell: Cell, delayMs: number, isInBackground = false): void {
+    const { clock, deadlines } = cell.runtime;
     const isDone = (): boolean => this.#check !== check || this.#queue.senders === 0;
     const check: Check = new Check(delayMs, () => isDone() || this.#checkAll(), isDone);
     this.#check = check;
-    if (isInBackground) scheduleInBackground(clock, delayMs, check.expire);
-    else deadlines.add(check);
+    if (!isInBackground) return deadlines.add(check);
+    const timer = scheduleInBackground(clock, delayMs, () => {
+      forgetEnd();
+      check.expire();
+    });
+    // No timer may outlive a shutdown. If the mailbox has passed to a key's next actor, its check goes on.
+    const forgetEnd = cell.onClosed(() => {
+      timer.cancel();
+      deadlines.add(check);
+    });
   }
 
   #checkPromptly(): void {
