@@ -40,11 +40,13 @@ Deno.test("a shutdown timeout abandons a very deep actor tree without overflowin
   const system = new ActorSystem({ clock });
   const top = system.spawn(() => new Level(1));
   await isHanging.promise;
+  // The hung start is no longer work then, so the drain goes straight down to it.
+  await clock.advance(10_000);
   const stopped = system.stop(top, { drain: true, timeout: Infinity });
   await clock.settle();
   system.stop(top); // overrules the drain down to the last level
   const shutdown = system.shutdown({ timeout: 10 });
   await clock.advance(10);
   await Promise.all([shutdown, stopped]);
-  assertEquals([(await top.closed).reason, clock.now()], ["stopped", 10]);
+  assertEquals([(await top.closed).reason, clock.now()], ["stopped", 10_010]);
 });

@@ -47,7 +47,7 @@ test("whenStarted() rejects if a shutdown overtakes the start", async () => {
   await using stage = new TreeStage();
   const wait = whenStarted(stage.add("db", { started: () => stage.wait(100) }));
   await stage.after(10);
-  const { error } = await stage.settle(Promise.all([wait, stage.system.shutdown()]));
+  const { error } = await stage.settle(Promise.all([wait, stage.system.shutdown({ drain: false })]));
   assertEquals(error?.message, "Cannot wait for the start of /db: it has ended (shutdown)");
 });
 
@@ -85,7 +85,7 @@ test("an actor stops immediately and quietly while it waits for its child, or wi
   stage.add("client", { started: ({ signal }) => whenStarted(db, { signal }) });
   stage.add("parent", { started: stage.inOrder({ child: STUCK }) });
   await stage.after(10);
-  const { ms } = await stage.settle(stage.system.shutdown());
+  const { ms } = await stage.settle(stage.system.shutdown({ drain: false }));
   assertEquals({ ms, reported: stage.reported }, { ms: 0, reported: [] });
 });
 

@@ -154,7 +154,8 @@ test("a tell by key that its former owner sends back after its timeout is logged
   using chat = await Chat.start("quick");
   chat.sim.setDelay([200, 200], ["sender"], ["owner"]);
   const said = chat.say(10, { timeout: 100 });
-  await chat.sim.run(Promise.all([said, chat.owner.close()]));
+  // A last host serves while it asks the other nodes, for up to half of its timeout. The tells must come later.
+  await chat.sim.run(Promise.all([said, chat.owner.close({ timeout: 300 })]));
   assertEquals(await chat.outcome(), TEN_LOGGED);
 });
 
