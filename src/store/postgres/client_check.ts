@@ -49,7 +49,9 @@ interface WithTlsSettings {
 /** Throws if the client would verify a certificate, and this runtime cannot. Call it before the first statement. */
 export function checkTlsSettings({ options = {}, Client }: WithTlsSettings): void {
   checkCertificateSupport(() => {
-    const { ssl } = Client === undefined ? options : new Client(options);
+    // A `stream` factory would open a socket.
+    const withoutStream = { ...options, stream: undefined };
+    const { ssl } = Client === undefined ? options : new Client(withoutStream);
     if (typeof ssl === "object") return ssl !== null && ssl.rejectUnauthorized !== false;
     return ssl === true || `${ssl}`.startsWith("verify");
   });
