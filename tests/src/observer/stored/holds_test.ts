@@ -94,6 +94,24 @@ Deno.test("a retry gives an irreversible step another attempt only if its previe
   assertEquals([await attemptsAfter(seenByTwo), await attemptsAfter(seenByTwo)], [3, 3]);
 });
 
+Deno.test("a second retry from one preview does not abort the attempt that the first has granted", async () => {
+  let attempts = 0;
+  const Orders = workflow("order", async (_: void, { step }) => {
+    await step("charge", () => {}, { undo() {} });
+    const ship = () => ++attempts === 1 ? Promise.reject(new Error("504")) : new Promise<void>(() => {});
+    await step("ship", ship, { irreversible: true, tries: 1 });
+  });
+  const { sim, read, post, settle, entities } = await service((worker) => worker.host(Orders));
+  await settle(entities.at(Orders, "1").start());
+  const { count, seenAt, keys } = await read("count.json?kind=order&action=retry");
+  for (const _ of ["first", "second"]) {
+    await sim.advance(5_000);
+    await post({ action: "retry", kind: "order", filter: {}, count, seenAt, keys });
+  }
+  await sim.advance(5_000);
+  assertEquals(attempts, 2);
+});
+
 Deno.test("a bulk rejection does not refund an order that is held although its step has succeeded", async () => {
   const refunded: string[] = [];
   const Orders = workflow("order", async (_: void, { key, step }) => {
