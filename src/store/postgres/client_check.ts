@@ -36,7 +36,7 @@ export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient
 }
 
 interface TlsSettings {
-  readonly ssl?: boolean | string | { readonly rejectUnauthorized?: boolean } | null;
+  readonly ssl?: boolean | string | { readonly rejectUnauthorized?: boolean | undefined } | null;
 }
 
 /** Where both clients keep their TLS settings. */

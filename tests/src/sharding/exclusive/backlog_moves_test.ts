@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
 import { ask, MethodActor, registerClass, SupervisorStrategy, type SystemEvent, tell } from "../../../../mod.ts";
-import { type DurableContext, DurableMethodActor, entity } from "../../../../src/durable/mod.ts";
+import { type DurableContextOf, DurableMethodActor, entity } from "../../../../src/durable/mod.ts";
 import {
   type Fleet,
   HANDOVER,
@@ -337,7 +337,7 @@ testWithoutStore("a moved tell whose size cannot be measured is a dead letter of
 });
 
 class Sender extends DurableMethodActor<object> {
-  send({ item }: { item: string }, ctx: DurableContext): void {
+  send({ item }: { item: string }, ctx: DurableContextOf<Sender>): void {
     ctx.tell(Lists, "a", { type: "add", item });
   }
 }
