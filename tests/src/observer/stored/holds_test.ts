@@ -116,7 +116,8 @@ Deno.test("a bulk rejection does not refund an order that is held although its s
   const refunded: string[] = [];
   const Orders = workflow("order", async (_: void, { key, step }) => {
     await step("charge", () => {}, { undo: () => void refunded.push(key) });
-    const ship = () => key === "lost" ? Promise.reject(new Error("504")) : Promise.resolve({ unstorable() {} });
+    const ship = () =>
+      key === "lost" ? Promise.reject(new Error("504")) : Promise.resolve({ unstorable() {} } as never);
     await step("ship", ship, { irreversible: true, tries: 1 });
   });
   const { read, post, settle, entities } = await service((worker) => worker.host(Orders));
