@@ -1,9 +1,8 @@
-import { assert, assertEquals, assertLess, assertStringIncludes } from "@std/assert";
-import type { ClusterNode } from "../../cluster/mod.ts";
+import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
+import { type ClusterNode, JoinError } from "../../cluster/mod.ts";
 import { MessageRouter, RemoteServer } from "../../remote/mod.ts";
 import { Cluster, membersOf } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";
-import { watch } from "../support/signals.ts";
 import { heavyTest } from "../support/long.ts";
 
 /** Moves the time until a node has a member for `status`, and returns the ms that it took. */
@@ -105,7 +104,7 @@ heavyTest("the sides of a long partition merge into one cluster when the network
   await cluster.until(() => nodes.every((node) => membersOf(node).every((line) => line.endsWith(" up"))), 60_000);
 });
 
-Deno.test("a seed that is a plain server rather than a cluster node is reported and retried", async () => {
+Deno.test("join() fails for a seed that is a plain server, and succeeds once a node has that address", async () => {
   await using cluster = new Cluster();
   const server = await RemoteServer.bind(
     "a:7000",
@@ -113,16 +112,10 @@ Deno.test("a seed that is a plain server rather than a cluster node is reported 
     new MessageRouter(),
   );
   const node = cluster.node("b");
-  const joined = node.join(["a:7000"]);
-  const state = watch(joined);
-  await cluster.clock.advance(3_000);
-  assertEquals(state.ended, "pending");
-  const told = cluster.eventsOf("b", "unreachable");
-  assert(told.length >= 3, `${told.length} events`);
-  assertStringIncludes((told[0]!.error as Error).message, "not a cluster node");
+  await assertRejects(() => cluster.run(node.join(["a:7000"])), JoinError, "no cluster node");
   await cluster.run(server.shutdown({ timeout: 0 }));
   await cluster.run(cluster.node("a").join([]));
-  await cluster.run(joined);
+  await cluster.run(cluster.node("c").join(["a:7000"]));
 });
 
 heavyTest("an idle cluster opens few new connections", async () => {

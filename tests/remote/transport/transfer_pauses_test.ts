@@ -17,11 +17,15 @@ const LARGE = new Uint8Array(8 * 1024 * 1024);
 
 /** A connection whose peer is so fast that no read or write has to wait. Each moves at most `bytesMax`. */
 async function connectToFastPeer(bytesMax = Infinity): Promise<Connection> {
+  let isClosed = false;
   const conn = {
     remoteAddr: local,
     read: (buffer: Uint8Array) => Promise.resolve(Math.min(buffer.length, bytesMax)),
-    write: (bytes: Uint8Array) => Promise.resolve(Math.min(bytes.length, bytesMax)),
-    close() {},
+    write: (bytes: Uint8Array) =>
+      isClosed ? Promise.reject(new Deno.errors.BadResource()) : Promise.resolve(Math.min(bytes.length, bytesMax)),
+    close() {
+      isClosed = true;
+    },
   };
   using _ = stub(Deno, "connect", () => Promise.resolve(conn) as never);
   return await tcpTransport().connect(local);
@@ -117,7 +121,7 @@ Deno.test("a close during a pause fails a write that has sent only a part", asyn
   const write = connection.write(LARGE);
   await Promise.resolve();
   connection.close();
-  await assertRejects(() => write, Deno.errors.Interrupted);
+  await assertRejects(() => write, Deno.errors.BadResource);
   await pause;
 });
 
