@@ -214,6 +214,7 @@ Deno.test("the only replica admits no jobs while it closes, until another replic
   await fleet.add(old, [LONG], [30_000]);
   await fleet.clock.advance(100);
   old.close({ timeout: 600_000 });
+  await fleet.clock.advance(100); // It still serves while it asks the other nodes whether they close.
   const keys = [...NEAR.slice(0, 5), ...FAR.slice(0, 20)];
   await fleet.add(client, keys, [20]);
   await fleet.clock.advance(10_000);
