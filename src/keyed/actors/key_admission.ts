@@ -14,9 +14,9 @@
  * @module
  */
 
-import { type Generations, heapGenerations, heapLimits, heapUsed } from "../../base/platform/heap.ts";
+import { heapLimits, heapUsed, youngHeapUsed } from "../../base/platform/heap.ts";
 
-/** The bounds of the share at which the old generation is full. */
+/** The bounds of the share at which the old generation is full. Gaps in the pages of large objects may take 15 %. */
 const FULL_SHARE = { min: 0.85, max: 0.93 } as const;
 
 /** How much of the way from the live size to the limit may be garbage. */
@@ -27,9 +27,6 @@ const COLLECTED_SHARE = 0.2;
 
 /** The share that the young generation may add to a full old one. In a flood, much of it survives. */
 const YOUNG_SHARE = 0.05;
-
-/** The share for its pages and half of the young generation. Objects of 50 to 130 KB leave large gaps in pages. */
-const PAGES_SHARE = 0.98;
 
 /** Below this share, the generations are not told apart, which is slow. */
 const LOW_SHARE = 0.4;
@@ -44,7 +41,7 @@ const GROWTH_REACH = 2 / 3;
 export interface HeapGauge {
   limit(): number;
   used(): number;
-  generations(): Generations;
+  youngUsed(): number;
 }
 
 /** Decides whether a heap has room for the actor of a new key. */
@@ -53,7 +50,7 @@ export class KeyAdmission {
   #actors = 0;
   /** The most actors since the heap last had room, or since half of them last ended. */
   #places = 0;
-  /** Whether the actors may exceed those places, because half of them have ended. */
+  /** Whether the actors may exceed those places. */
   #isUncounted = false;
   /** The share of the old generation up to which a full heap admits keys. */
   #growthLimit: number | undefined;
@@ -80,18 +77,16 @@ export class KeyAdmission {
   admits(): boolean {
     const limit = this.#heap.limit();
     const used = this.#heap.used() / limit;
-    const { youngUsed, oldPages } = used < LOW_SHARE ? { youngUsed: 0, oldPages: 0 } : this.#heap.generations();
-    const old = used - youngUsed / limit;
+    const old = used < LOW_SHARE ? used : used - this.#heap.youngUsed() / limit;
     const full = this.#fullShareAt(old);
-    const hasPages = (oldPages + youngUsed / 2) / limit <= PAGES_SHARE;
-    if (old <= full && used <= full + YOUNG_SHARE && hasPages) {
+    if (old <= full && used <= full + YOUNG_SHARE) {
       this.#recent += (used - this.#recent) / SUDDEN.keys;
       this.#reset(false);
       return true;
     }
     if (this.#actors < this.#places / 2) this.#reset(true);
-    const isSudden = used - this.#recent > SUDDEN.share && hasPages;
-    if (this.#actors === this.#places && !this.#isUncounted && !isSudden) return false;
+    if (used - this.#recent > SUDDEN.share) this.#isUncounted = true;
+    if (this.#actors === this.#places && !this.#isUncounted) return false;
     this.#growthLimit ??= old + GROWTH_REACH * (1 - old);
     return old < this.#growthLimit;
   }
@@ -116,5 +111,5 @@ export class KeyAdmission {
 export const keyAdmission: KeyAdmission = new KeyAdmission({
   limit: () => heapLimits().oldSpace,
   used: heapUsed,
-  generations: heapGenerations,
+  youngUsed: youngHeapUsed,
 });

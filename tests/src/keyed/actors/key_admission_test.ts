@@ -11,12 +11,12 @@ import { test } from "../../../support/pure.ts";
 import { HANDOVER, KEYS, Lists, testBoth, testWithoutStore } from "../../sharding/exclusive/fleet.ts";
 
 /** An admission for a heap of 100 bytes, which has admitted ten actors, and has then been 80 % full for a while. */
-function admissionWithTenActors(): { heap: Record<"old" | "young" | "gaps", number>; admission: KeyAdmission } {
-  const heap = { old: 0, young: 0, gaps: 0 };
+function admissionWithTenActors(): { heap: { old: number; young: number }; admission: KeyAdmission } {
+  const heap = { old: 0, young: 0 };
   const admission = new KeyAdmission({
     limit: () => 100,
     used: () => heap.old + heap.young,
-    generations: () => ({ youngUsed: heap.young, oldPages: heap.old + heap.gaps }),
+    youngUsed: () => heap.young,
   });
   for (let n = 0; n < 10; n++) if (admission.admits()) admission.actorStarted();
   heap.old = 80;
@@ -39,18 +39,6 @@ test("a new key is refused above 85 % of the heap, or above 90 % with the young 
   assertEquals(
     { below: admits(84, 5), old: admits(86, 0), both: admits(80, 11) },
     { below: true, old: false, both: false },
-  );
-});
-
-test("a new key is refused if the gaps in the heap's pages take the rest of it", () => {
-  const admits = (young: number, gaps: number) => {
-    const { heap, admission } = admissionWithTenActors();
-    Object.assign(heap, { young, gaps });
-    return admission.admits();
-  };
-  assertEquals(
-    { below: admits(4, 15), gaps: admits(0, 19), both: admits(8, 15) },
-    { below: true, gaps: false, both: false },
   );
 });
 
@@ -85,11 +73,7 @@ test("once most actors have ended, a full heap admits more keys than those, and 
 
 test("a heap that has filled suddenly admits keys until it has grown without a collection", () => {
   let used = 10;
-  const admission = new KeyAdmission({
-    limit: () => 100,
-    used: () => used,
-    generations: () => ({ youngUsed: 0, oldPages: used }),
-  });
+  const admission = new KeyAdmission({ limit: () => 100, used: () => used, youngUsed: () => 0 });
   const admitsAt = (share: number) => {
     used = share;
     const admits = admission.admits();
