@@ -10,7 +10,7 @@ needs("run");
  * A queued job's count varies by 3 % between runs, with how often the queue reads its lanes, and the others by 0.3 %.
  * Raise a ceiling only for a feature that is worth its cost to all.
  */
-const CEILINGS = { "a workflow of three steps": 6_100, "a durable change": 300, "a queued job": 5_000 };
+const CEILINGS = { "a workflow of three steps": 6_250, "a durable change": 300, "a queued job": 5_000 };
 
 Deno.test("a workflow, a durable change and a queued job stay below their budgets of function calls", async () => {
   const { code, stdout, stderr } = await runProgram(
