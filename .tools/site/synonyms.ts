@@ -148,6 +148,9 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "backpressure": "flow control, bounded mailbox, mailbox overflow",
     "validate-input": "schema validation",
   },
+  "actors/values": {
+    "serializable-values": "data converter, payload converter",
+  },
   "concepts/guarantees": {
     "guarantees": "at least once, at most once, exactly once, message ordering, reliable delivery, delivery semantics",
     "durable-actors": "consistency, single writer, single activation, output gate",
@@ -196,9 +199,6 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
   },
   "durable_actors/timers_and_tells": {
     "timers-and-tells": "reminder, alarm, setAlarm, durable timer, delayed message, delayed call",
-  },
-  "durable_actors/values": {
-    "serializable-values": "data converter, payload converter",
   },
   "production/backups_and_erasure": {
     "restore-or-move-a-store": "disaster recovery, point-in-time recovery",

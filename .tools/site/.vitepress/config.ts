@@ -47,7 +47,8 @@ export default defineConfig({
   themeConfig: {
     logo: { src: "/icon.svg", alt: "" },
     nav: [
-      { text: "Manual", link: "/guide/", activeMatch: "/guide/" },
+      { text: "Tutorial", link: "/guide/first_tutorial" },
+      { text: "Manual", link: "/guide/", activeMatch: "/guide/(?!first_tutorial)" },
       // Without a target, the router of VitePress looks for a page of its own.
       { text: "API", link: "/api/", target: "_self" },
       // An icon of `socialLinks` could be fetched from another site.
