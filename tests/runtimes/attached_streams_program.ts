@@ -55,7 +55,7 @@ async function main(): Promise<void> {
   const system = new ActorSystem({
     onUnobservedFailure({ error }) {
       // Whether a restart drops an item that was read ahead depends on the pace of the source.
-      if (!`${error}`.includes("(stream item)")) console.log((error as Error).message);
+      if (!`${error}`.includes("stream item")) console.log((error as Error).message);
     },
   });
   const strategy = SupervisorStrategy.restart(2, 600_000);

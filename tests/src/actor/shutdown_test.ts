@@ -116,7 +116,7 @@ for (const [call, drain] of Object.entries(DRAINS)) {
       ctx.pipeToSelf(promise, () => nothing);
     }));
     assertEquals(await durationOf(stage, drain(stage, root)), 5_000);
-    assertMatch(`${stage.unobserved.map(({ error }) => error)}`, /1 tell \("\(piped result\)"\) was dropped/);
+    assertMatch(`${stage.unobserved.map(({ error }) => error)}`, /: 1 message \(piped result\) was dropped, because/);
   });
 
   test(`${call} ends as soon as a LateReply is resolved from outside a handler`, async () => {

@@ -311,6 +311,7 @@ Deno.test("a stream item that a restart leaves unhandled is a dead letter, wheth
     await stage.clock.advance(200);
     const lost = events.flatMap((e) => e.kind === "dead-letter" && e.reason === "abandoned" ? [e.message] : []);
     assertEquals<unknown>([lost, queue], [[{ type: "(stream item)", item: 1 }], [2]]);
+    assertMatch(`${stage.unobserved.map(({ error }) => error)}`, /: 1 message \(stream item\) was dropped, because/);
   }
 });
 

@@ -181,7 +181,7 @@ for (const ending of ["stop", "drain", "restart"]) {
     if (ending === "restart") await assertRejects(() => host.run(() => Promise.reject(new Error("Crash"))));
     else await host.system.stop(host.addr, { drain: ending === "drain" });
     await waiting;
-    const text = "/host has stopped or restarted. For an answer that must outlive its actor, use a workflow's output";
+    const text = "/host has stopped or restarted. Ask for the stream again, or keep its actor running";
     await assertRejects(() => Array.fromAsync(unread), ContextClosedError, text);
     assertEquals(signals.map(({ aborted }) => aborted), [true]);
   });
