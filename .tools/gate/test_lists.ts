@@ -100,6 +100,7 @@ export const HEAVY: readonly string[] = [
   "tests/cluster/wire/malformed_input_",
   "tests/examples/actor_faults_",
   "tests/examples/bad_days_",
+  "tests/examples/crawler_simulation_",
   "tests/examples/kubernetes/",
   "tests/examples/quota_",
   "tests/examples/sharding/",

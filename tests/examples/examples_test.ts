@@ -56,9 +56,17 @@ const SCENES: readonly Scene[] = [
 ];
 
 /** The examples that a test of their own starts, with `commandOf`. */
-const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts", "tenants/main.ts", "sharding/demo.ts", "sharding/main.ts"];
+const RUN_ELSEWHERE = [
+  "tracing/main.ts",
+  "shop/demo.ts",
+  "tenants/main.ts",
+  "sharding/demo.ts",
+  "sharding/main.ts",
+  "crawler/demo.ts",
+];
 /** The files that no page starts, and that no example imports. */
 const NOT_ON_A_PAGE = [
+  "crawler/worker.ts",
   "tracing/shop.ts",
   "tracing/warehouse.ts",
   "service/main.ts",
