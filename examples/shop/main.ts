@@ -15,10 +15,12 @@
 
 import { ask, MessageError, Rejection, setLogger } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
+import { exitIfPortInUse } from "../support/port_in_use.ts";
 import { closeServer, listenForStop } from "../support/stopping.ts";
 import { Accounts, Carts, countBooks, hostShop, type Order, PRICES, Shelves } from "./shop.ts";
 
 const [port = "8000", path = "data/shop.db", parcels] = Deno.args;
+exitIfPortInUse(Number(port));
 
 /** Calls the parcel service, if its URL was given as the third argument. */
 async function ship(order: Order, idempotencyKey: string): Promise<void> {

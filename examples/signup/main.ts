@@ -11,10 +11,12 @@
 
 import { AskTimeoutError, Rejection } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
+import { exitIfPortInUse } from "../support/port_in_use.ts";
 import { closeServer, listenForStop } from "../support/stopping.ts";
 import { signUpWorkflow } from "./sign_up.ts";
 
 const [port = "8000", path = "data/sign_ups.db"] = Deno.args;
+exitIfPortInUse(Number(port));
 
 await using entities = await Entities.open(path);
 const stopSignal = listenForStop();

@@ -13,14 +13,15 @@ export const Answers: WorkflowWithCode<string, void> = workflow("answer", (quest
 
 const OPENINGS = ["A good question.", "Let me think.", "Here is what I know."];
 const BODY = "These words come from a step of a workflow, and each is stored before you see it. So you can reload " +
-  "this page now, and the answer goes on. After Ctrl-C, the server finishes it first. But if you kill the server " +
-  "with kill -9, and start it again, the step runs a second time. A model would word its second answer differently, " +
-  "so the page drops the first half and shows the new one. That is all.";
+  "this page now, and the answer goes on. After Ctrl-C, the server finishes the answer, but you see the rest only " +
+  "when you start it again. After kill -9 and a new start, the step runs a second time. A model would word its " +
+  "second answer differently, so the page drops the first half and shows the new one. That is all.";
 
 /** Like a real model, it words its answer differently each time. */
 function model(question: string): ReadableStream<string> {
   const opening = OPENINGS[Math.floor(Math.random() * OPENINGS.length)];
-  const words = `You asked: "${question}" ${opening} ${BODY}`.split(" ");
+  // The question is one chunk, so that every answer ends within the time that a stop allows.
+  const words = [`You asked: "${question}"`, ...`${opening} ${BODY}`.split(" ")];
   return new ReadableStream({
     async pull(out) {
       await new Promise((resolve) => setTimeout(resolve, 100));

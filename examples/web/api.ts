@@ -8,6 +8,7 @@ import type { Entities } from "@cinema/cinema/durable";
 import { gateway } from "@cinema/cinema/web";
 import { z } from "zod";
 import { Answers } from "./answers.ts";
+import { ROOM_NAMES, TEXT_LENGTH_MAX } from "./page/limits.ts";
 import { nameFrom } from "./page/names.ts";
 import { Log, Rooms } from "./rooms.ts";
 
@@ -15,14 +16,14 @@ export type Api = ReturnType<typeof openApi>;
 
 // deno-lint-ignore explicit-module-boundary-types -- the inferred type is what types the page
 export function openApi(entities: Entities, origins: readonly string[]) {
-  const text = z.string().trim().min(1).max(2_000);
+  const text = z.string().trim().min(1).max(TEXT_LENGTH_MAX);
   return gateway(entities, {
     origins,
     // This demo trusts any name. A real program looks the token up, or checks its signature.
     authenticate: (token) => token && token === nameFrom(token) ? { id: token } : undefined,
     kinds: ({ expose, accept }) => ({
       room: expose(Rooms, {
-        allow: (_, key) => ["lobby", "films", "music"].includes(key),
+        allow: (_, key) => ROOM_NAMES.includes(key),
         send: { say: accept(z.object({ id: z.uuid(), text }), ({ id, text }, user) => ({ id, text, user: user.id })) },
         live: { count: accept(), moderator: accept() },
         follow: { state: Log, events: ["said"] },

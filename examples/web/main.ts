@@ -8,6 +8,7 @@
  */
 
 import { Entities } from "@cinema/cinema/durable";
+import { exitIfPortInUse } from "../support/port_in_use.ts";
 import { closeServer, listenForStop } from "../support/stopping.ts";
 import { Answers } from "./answers.ts";
 import { openApi } from "./api.ts";
@@ -19,6 +20,7 @@ if (!/^[1-9]\d{0,4}$/.test(port)) {
   console.error("Usage: deno task demo:web [port] [file]");
   Deno.exit(2);
 }
+exitIfPortInUse(Number(port));
 
 await using entities = await Entities.open(file);
 const stopSignal = listenForStop();
@@ -34,5 +36,5 @@ const server = Deno.serve(
 await stopSignal;
 await api.close(); // answers the open calls; the pages wait for the next start
 await closeServer(server);
-await entities.close();
+await entities.close({ timeout: 20_000 }); // lets a running answer finish
 Deno.exit();

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { assert, assertEquals, assertGreater } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertMatch } from "@std/assert";
 import type { Page } from "playwright-core";
 import { PAUSE_MAX_MS } from "../../src/web/browser/limits.ts";
 import type { Check } from "./check.ts";
@@ -165,7 +165,7 @@ export const CHAT_CHECKS: readonly Check[] = [
       const ada = await open(await page.context().newPage(), demo.url);
       const tooLong = "x".repeat(2_100);
       await submit(ada, "ask", tooLong);
-      await ada.locator("#problem", { hasText: /\w/ }).waitFor();
+      await ada.locator("#problem", { hasText: "That is too long. Shorten it to 2,000 characters." }).waitFor();
       assertEquals(await ada.locator("#ask input").inputValue(), tooLong);
       assertEquals(await ada.locator("#answer").getAttribute("aria-busy"), "false");
       await open(ada, demo.url);
@@ -247,6 +247,79 @@ export const CHAT_CHECKS: readonly Check[] = [
       assertEquals(warnings, 0);
       await Promise.all([ada.waitForEvent("close"), ada.close({ runBeforeUnload: true })]);
       assertEquals(warnings, 1);
+    },
+  },
+  {
+    name: "chat demo: a wrong room is explained, and takes no message",
+    async run({ page }) {
+      await using demo = new Demo();
+      await demo.launch();
+      const ada = await page.context().newPage();
+      await ada.goto(`${demo.url}?room=kitchen`);
+      await submit(ada, "ask", "Why?");
+      await ada.locator("#answer", { hasText: "You asked" }).waitFor();
+      assertEquals({
+        notice: await ada.locator("#notice").textContent(),
+        problem: (await chatOf(ada)).problem,
+        canSay: await ada.locator("#say input").isEnabled(),
+      }, { notice: "There is no such room. Choose one of these: lobby, films, music.", problem: "", canSay: false });
+      await screenshot(ada, "chat_wrong_room");
+    },
+  },
+  {
+    name: "chat demo: a room with over 50 lines says that only the last 50 are loaded",
+    async run({ page }) {
+      await using demo = new Demo();
+      await demo.launch();
+      const ada = await open(await page.context().newPage(), `${demo.url}?name=Ada`);
+      for (let line = 1; line <= 50; line++) await submit(ada, "say", `Line ${line}`);
+      await ada.locator("#count", { hasText: "50 lines" }).waitFor();
+      assertEquals(await ada.locator("#notice").textContent(), "");
+      await submit(ada, "say", "Line 51");
+      await ada.locator("#lines li").nth(50).waitFor();
+      // A new moderator is an event too, but no line.
+      await ada.goto(`${demo.url}?name=Bob`);
+      await ada.locator("#moderator", { hasText: "Bob" }).waitFor();
+      await ada.reload();
+      await ada.locator("#notice", { hasText: "This page loads only the last 50 lines." }).waitFor();
+      await ada.locator("#lines", { hasText: "Line 51" }).waitFor();
+      assertEquals((await chatOf(ada)).lines.length, 50);
+    },
+  },
+  {
+    name: "chat demo: Ctrl-C lets the answer to a long question finish, and the next start shows the rest at once",
+    async run({ page }) {
+      await using demo = new Demo();
+      const first = await demo.launch();
+      const ada = await open(await page.context().newPage(), demo.url);
+      await submit(ada, "ask", "Why? ".repeat(300));
+      await ada.locator("#answer", { hasText: "You asked" }).waitFor();
+      first.signal("SIGINT");
+      const { code, stderr } = await first.ended();
+      assertEquals({ code, stderr }, { code: 0, stderr: "" });
+      const before = (await ada.locator("#answer").textContent())!;
+      assert(!before.includes("That is all"), before);
+      await demo.launch();
+      // A second attempt would replace the text word by word.
+      const changed = await ada.waitForFunction((before) => {
+        const text = document.getElementById("answer")!.textContent;
+        return text !== before && text;
+      }, before);
+      const after = `${await changed.jsonValue()}`;
+      assert(after.startsWith(before) && after.endsWith("That is all. "), after);
+    },
+  },
+  {
+    name: "chat demo: a second run on the same port and store gives a hint, and leaves the first one running",
+    async run({ page }) {
+      await using demo = new Demo();
+      await demo.launch();
+      const { code, stderr } = await demo.start().ended();
+      assertEquals(code, 1);
+      assertMatch(stderr, /^Cannot listen on [\d.:]+: the port is in use\. .* pass another port .*\n$/);
+      const ada = await open(await page.context().newPage(), demo.url);
+      await submit(ada, "say", "Hello");
+      await ada.locator("#lines", { hasText: "Hello" }).waitFor();
     },
   },
   {

@@ -49,7 +49,7 @@ export const GATEWAY_CHECKS: readonly Check[] = [
       const tooLong = "x".repeat(2_100);
       await ada.locator("#say input").fill(tooLong);
       await ada.locator("#say button").click();
-      await ada.locator("#problem", { hasText: /\w/ }).waitFor();
+      await ada.locator("#problem", { hasText: "That is too long. Shorten it to 2,000 characters." }).waitFor();
       assertEquals(await ada.locator("#say input").inputValue(), tooLong);
       await ada.locator("#say input").fill("Shorter");
       await ada.locator("#say button").click();

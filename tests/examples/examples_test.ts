@@ -168,6 +168,17 @@ for (const path of commands.keys()) {
   });
 }
 
+Deno.test("shop/ and signup/ give a hint if their port is in use, before they open their store", async () => {
+  using taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const { port } = taken.addr;
+  const stderr = `Cannot listen on 127.0.0.1:${port}: the port is in use. ` +
+    "Stop the program that has it, or pass another port as the first argument\n";
+  for (const path of ["shop/main.ts", "signup/main.ts"]) {
+    const args = (await commandOf(path)).filter((arg) => !arg.startsWith("--allow-write"));
+    assertEquals(await runProgram(...args, `${port}`), { code: 1, stdout: "", stderr }, path);
+  }
+});
+
 Deno.test("every file in examples/ is run by a test, or is a part of one that is", () => {
   const covered = new Set<string>();
   const cover = (path: string): void => {

@@ -1,0 +1,8 @@
+/**
+ * The limits that the server enforces. The page knows them too, so that it can explain a refusal.
+ *
+ * @module
+ */
+
+export const ROOM_NAMES: readonly string[] = ["lobby", "films", "music"];
+export const TEXT_LENGTH_MAX = 2_000;
