@@ -93,14 +93,16 @@ export function boostDocument(id: string, _term: string, stored?: Partial<Sectio
   if (isFigure || isRare) return 0.45;
   if (id.includes("/reference/")) return 0.6;
   if (/\/(recipes|sql)\/|\/troubleshooting\.html/.test(id)) return 0.7;
-  return /\/(overview|install|tutorial|actors\/(actors|typed_messages|supervision|streams))\.html/.test(id) ? 1.5 : 1;
+  return /\/(overview|install|(first_)?tutorial|actors\/(actors|typed_messages|supervision|streams))\.html/.test(id)
+    ? 1.5
+    : 1;
 }
 
 /** A pair adds to the scores of its two words. Vague words, as `tokenize` stems them, say little about a topic. */
 function boostTerm(term: string): number {
   if (term.startsWith("+")) return 0.3;
   const isVerb = /^(avoid|get|giv|go|happen|know|let|mak|need|put|run|see|set|support|tak|use|want|work)$/.test(term);
-  return isVerb || /^(after|at|befor|each|ever|other|sam|up|usag|way)$/.test(term) ? 0.3 : 1;
+  return isVerb || /^(after|at|befor|each|ever|one|other|sam|up|usag|way)$/.test(term) ? 0.3 : 1;
 }
 
 /** A short word must be whole, unless the reader may still be typing it. Otherwise "work" finds every "workflow". */

@@ -24,11 +24,11 @@ export function renderLikeGitHub(md: MarkdownRenderer): void {
     return isRunnable(info, content) ? `<RunnableProgram>${block}</RunnableProgram>` : block;
   };
   rules.html_block = (...args) => html!(...args).replace(PICTURE, TWO_IMAGES);
-  // On a phone, a table of options or limits shows each cell on a line of its own, after its column's heading.
+  // On a phone, a table of the manual shows each cell on a line of its own, after its column's heading.
   rules.td_open = (tokens, at, options, _env, self) => {
     const startOf = (type: string): number => tokens.findLastIndex((token, index) => index < at && token.type === type);
     const heading = tokens[startOf("thead_open") + at - startOf("tr_open") + 2]!;
-    tokens[at]!.attrSet("data-heading", heading.content);
+    tokens[at]!.attrSet("data-heading", heading.children!.map(({ content }) => content).join(""));
     return self.renderToken(tokens, at, options);
   };
   // Vue would evaluate what stands between two pairs of braces.

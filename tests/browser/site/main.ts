@@ -152,13 +152,11 @@ Deno.test("the published site", async (t) => {
     assertGreaterOrEqual(PHONE.viewport.width, box.x + box.width);
   });
 
-  await t.step("the tables of limits fit a phone", async () => {
-    for (const name of ["limits", "known_limits"]) {
-      await using phone = await visit(browser, `${site}guide/reference/${name}.html`, PHONE);
-      const tables = phone.page.locator(".vp-doc table");
-      const overflows = await tables.evaluateAll((all) => all.map((table) => table.scrollWidth - table.clientWidth));
-      assertEquals(new Set(overflows), new Set([0]), name);
-    }
+  await t.step("a phone labels each cell of a table with its column's heading, as plain text", async () => {
+    await using phone = await visit(browser, `${site}guide/reference/errors.html`, PHONE);
+    const cells = phone.page.locator(".vp-doc tbody tr").first().locator("td");
+    const labels = await cells.evaluateAll((all) => all.map((cell) => getComputedStyle(cell, "::before").content));
+    assertEquals(labels, ['"outcome: "', '"meaning: "', '"is a retry safe? "']);
   });
 });
 
@@ -203,6 +201,7 @@ async function checkEveryPage(t: Deno.TestContext, browser: Browser, site: strin
   let comparedOutputs = 0;
   const fits: boolean[] = [];
   const tooWide: string[] = [];
+  const withWideTable: string[] = [];
   for (const path of ["", ...PAGES.keys(), "api/", "api/all_symbols.html", "api/durable/~/QueueOptions.html"]) {
     await using first = await visit(browser, site + path);
     const { page } = first;
@@ -228,6 +227,9 @@ async function checkEveryPage(t: Deno.TestContext, browser: Browser, site: strin
     }
     await page.setViewportSize(PHONE.viewport);
     if (await page.evaluate("document.documentElement.scrollWidth > innerWidth")) tooWide.push(path);
+    const tables = page.locator(".vp-doc table");
+    const hasWideTable = await tables.evaluateAll((all) => all.some((table) => table.scrollWidth > table.clientWidth));
+    if (hasWideTable && path.startsWith("guide/")) withWideTable.push(path);
     problems.push(...first.problems.map((problem) => `/${path}: ${problem}`));
   }
 
@@ -238,6 +240,7 @@ async function checkEveryPage(t: Deno.TestContext, browser: Browser, site: strin
   await t.step("a first page loads at most 250 KB gzipped", () => assertGreaterOrEqual(FIRST_PAGE_BYTES_MAX, bytes));
   await t.step("nine of ten programs fit at 1,440 px", () => assertGreaterOrEqual(fitting / fits.length, 0.9));
   await t.step("no page is wider than a phone", () => assertEquals(tooWide, []));
+  await t.step("each table of the manual fits a phone", () => assertEquals(withWideTable, []));
   await t.step("each program with a button prints what its page shows", () => {
     assertEquals(failedPrograms, []);
     assertGreaterOrEqual(comparedOutputs, NEED_A_BUTTON.length);

@@ -20,6 +20,9 @@ export const TUNED_QUESTIONS: Readonly<Record<string, RegExp>> = {
   "survive a restart": /tutorial\.html#tutorial|durable_actors\.html#durable-actors|workflows\.html#workflows/,
   "run a job every night": /workflows\/schedules\.html/,
   "high ram usage": /#memory-grows|capacity\.html#memory/,
+  "Run actors on several servers": /actors\/clusters\.html#clusters$/,
+  "what if one server dies": /actors\/clusters\.html#when-a-node-fails/,
+  "update to a new version": /changelog\.html/,
   "urgent jobs first": /queues\.html#priorities/,
 };
 
