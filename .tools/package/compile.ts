@@ -103,6 +103,11 @@ export async function pack(file: string, alsoKept: readonly string[] = []): Prom
   }
 }
 
+/** Rewrites a text file. */
+export async function change(path: string, edit: (text: string) => string): Promise<void> {
+  await Deno.writeTextFile(path, edit(await Deno.readTextFile(path)));
+}
+
 async function run(cwd: string, program: string, args: string[]): Promise<void> {
   checkSuccess(await new Deno.Command(program, { cwd, args }).output());
 }

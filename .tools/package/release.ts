@@ -7,7 +7,7 @@
  * @module
  */
 
-import { compile, ROOT } from "./compile.ts";
+import { change, compile, ROOT } from "./compile.ts";
 
 const ABOUT = {
   description: "Typed actors for Deno, Node.js and Bun: supervision, clusters, durable state and workflows",
@@ -36,10 +36,6 @@ export async function makePackage(tag: string, repository: string, folder: strin
         (path) => `${repository}/${/\.(?:svg|png)$/.test(path) ? "raw" : "blob"}/${tag}/${path}`,
       ));
   }
-}
-
-async function change(path: string, edit: (text: string) => string): Promise<void> {
-  await Deno.writeTextFile(path, edit(await Deno.readTextFile(path)));
 }
 
 if (import.meta.main) {
