@@ -3,7 +3,6 @@
  * @module
  */
 
-import { queueRealMicrotask } from "../../src/actor/spi.ts";
 import type { FrameWriter } from "../wire/frame_writer.ts";
 import { joined } from "../wire/slab.ts";
 import type { FrameConnection } from "./link.ts";
@@ -16,6 +15,9 @@ const GATHER_MS = 1;
 
 /** A batch has stopped growing when this many microtasks add nothing. A sender takes one for each level of `await`. */
 const QUIET_MICROTASKS = 8;
+
+/** Its `then` queues a microtask. On Node.js, `queueMicrotask` also creates an async resource. */
+const RESOLVED: Promise<void> = Promise.resolve();
 
 interface WriteListener {
   /** The time of the connection's clock. */
@@ -39,7 +41,7 @@ export class WriteQueue {
   #isScheduled = false;
   #isStopped = false;
   #drained: PromiseWithResolvers<void> | undefined;
-  #lastWrite: Promise<void> = Promise.resolve();
+  #lastWrite: Promise<void> = RESOLVED;
   #hasProgressed = true;
 
   constructor(connection: FrameConnection, writer: FrameWriter, listener: WriteListener) {
@@ -59,7 +61,7 @@ export class WriteQueue {
   schedule(): void {
     if (this.#isWriting || this.#isScheduled || this.#isStopped) return;
     this.#isScheduled = true;
-    queueRealMicrotask(() => this.#flush());
+    RESOLVED.then(() => this.#flush());
   }
 
   /** Resolves when everything was written, or nothing more can be. */
@@ -88,23 +90,22 @@ export class WriteQueue {
     this.#isWriting = true;
     this.#hasProgressed = true;
     this.#listener.flushed(bytes.length);
-    const preamble = this.#listener.preamble?.();
-    this.#lastWrite = this.#write(preamble === undefined ? bytes : joined(preamble, bytes)).then(() => {
-      this.#isWriting = false;
-      this.#writer.recycle(bytes);
-      this.#flush();
-    }, (error) => {
-      this.stop();
-      this.#listener.failed(error);
-    });
+    this.#lastWrite = this.#write(bytes, this.#listener.preamble?.());
   }
 
-  async #write(bytes: Uint8Array): Promise<void> {
+  /** Writes one batch, and then begins the next. */
+  async #write(frames: Uint8Array, preamble: Uint8Array | undefined): Promise<void> {
     const gatherUntil = this.#listener.now() + GATHER_MS;
     const { pieceBytes = PIECE_BYTES } = this.#connection;
-    for (let at = 0; at < bytes.length; at += pieceBytes) {
-      await this.#connection.write(bytes.subarray(at, at + pieceBytes));
-      this.#hasProgressed = true;
+    const bytes = preamble === undefined ? frames : joined(preamble, frames);
+    try {
+      for (let at = 0; at < bytes.length; at += pieceBytes) {
+        await this.#connection.write(bytes.length > pieceBytes ? bytes.subarray(at, at + pieceBytes) : bytes);
+        this.#hasProgressed = true;
+      }
+    } catch (error) {
+      this.stop();
+      return this.#listener.failed(error);
     }
     // On Deno a write ends within a few microtasks, so a loop of awaited tells would cause a write for every five. The
     // next batch may fill for as long as it grows. Only microtasks pass, so it still leaves before any timer or I/O.
@@ -112,5 +113,8 @@ export class WriteQueue {
       seen = this.#writer.length;
       for (let left = QUIET_MICROTASKS; left > 0; left--) await undefined;
     }
+    this.#isWriting = false;
+    this.#writer.recycle(frames);
+    this.#flush();
   }
 }
