@@ -24,7 +24,7 @@ export interface WhenStartedOptions {
   readonly timeout?: number | undefined;
   /**
    * Rejects the wait with the signal's reason. An actor that waits for anything but its own child should pass
-   * `ctx.signal`, so that the wait does not delay its stop.
+   * `ctx.stopping`, so that the wait does not delay its stop.
    */
   readonly signal?: AbortSignal | undefined;
 }
@@ -112,10 +112,13 @@ export async function whenStarted<A extends AnyAddr>(addr: A, options?: WhenStar
  */
 function whyCannotStart(cell: Cell): CinemaError | undefined {
   const { parent, terminated } = cell;
-  if (terminated !== undefined) return startError(cell, `it has ended (${terminated.reason})`, terminated.error);
+  const parentIncarnation = parent?.loop.incarnation;
+  // With the reason of one of the parent's signals as its cause, an error does not count as a failure of the parent.
+  if (terminated !== undefined) {
+    const cause = terminated.reason === "shutdown" ? parentIncarnation?.stopping.reason : terminated.error;
+    return startError(cell, `it has ended (${terminated.reason})`, cause);
+  }
   if (!parent?.isBusy) return undefined;
-  const parentIncarnation = parent.loop.incarnation;
-  // With the signal's reason as its cause, the error does not count as a failure of the parent.
   if (parentIncarnation?.isAborted) return startError(cell, "its parent is ending", parentIncarnation.ownSignal.reason);
   const parentFailure = parent.loop.control?.failure;
   if (parentFailure === undefined || parent.options.strategy === SupervisorStrategy.resume) return undefined;

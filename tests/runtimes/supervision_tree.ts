@@ -96,7 +96,10 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
   });
 
   await t.step("the service stops cleanly at SIGTERM during its start", async () => {
-    await using service = await start(project, { [CONNECT]: 'console.log("Connecting"); await ctx.sleep(1e9);' });
+    await using service = await start(project, {
+      [CONNECT]: `console.log("Connecting");
+        await process.getBuiltinModule("node:timers/promises").setTimeout(1e9, 0, { signal: ctx.stopping });`,
+    });
     await service.printed("Connecting");
     await service.terminate();
     const { code, lines } = await service.ended();

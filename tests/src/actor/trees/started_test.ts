@@ -2,6 +2,7 @@ import { getEventListeners } from "node:events";
 import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import { CinemaError, SupervisorStrategy, whenStarted } from "../../../../mod.ts";
 import { test } from "../../../support/pure.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
 import { act } from "../../../support/scripted.ts";
 import { escalateAfter, fail, FAILURE, type Job, type Plan, TreeStage } from "./stage.ts";
 
@@ -168,4 +169,30 @@ test("whenStarted() resolves for a child that still runs while its parent stops 
   await stage.after(0);
   await stage.system.shutdown();
   assertEquals(await stage.after(0), "web- db- app-");
+});
+
+test("a start that gives up at ctx.stopping fails none of the ancestors that wait for it, and logs nothing", async () => {
+  using log = recordLog();
+  await using stage = new TreeStage();
+  const started: Job = async (ctx) => {
+    await new Promise((resolve) => ctx.stopping.onabort = resolve);
+    await ctx.sleep(10);
+    ctx.stopping.throwIfAborted();
+  };
+  const storage: Plan = { started: stage.inOrder({ db: { started } }) };
+  const app = stage.add("app", { started: stage.inOrder({ storage, web: {} }) });
+  await stage.after(0);
+  assertEquals((await stage.settle(stage.system.shutdown())).ms, 10);
+  const ends = await Promise.all([stage.at("db"), stage.at("storage"), app].map(({ closed }) => closed));
+  assertEquals(ends.map(({ reason }) => reason), ["shutdown", "shutdown", "shutdown"]);
+  assertEquals(log.records, []);
+});
+
+test("a start that outlasts a shutdown is aborted and logged", async () => {
+  using log = recordLog();
+  await using stage = new TreeStage();
+  stage.add("db", STUCK);
+  await stage.after(0);
+  await stage.settle(stage.system.shutdown());
+  assertEquals(log.records.map(({ code }) => code), ["start-cut-off"]);
 });
