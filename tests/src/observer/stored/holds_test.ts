@@ -112,6 +112,19 @@ Deno.test("a second retry from one preview does not abort the attempt that the f
   assertEquals(attempts, 2);
 });
 
+Deno.test("a retry reaches an order that has progressed since the preview, once its irreversible step is done", async () => {
+  const Orders = workflow("order", async (_: void, { step, sleep }) => {
+    await step("ship", () => {}, { irreversible: true });
+    for (;;) await sleep(10_000);
+  });
+  const { sim, read, post, settle, entities } = await service((worker) => worker.host(Orders, { version: "1" }));
+  await settle(entities.at(Orders, "1").start());
+  const { count, seenAt, keys } = await read("count.json?kind=order&action=retry&version=1");
+  await sim.advance(15_000);
+  const { body } = await post({ action: "retry", version: "1", kind: "order", filter: {}, count, seenAt, keys });
+  assertEquals(body.changed, 1);
+});
+
 Deno.test("a bulk rejection does not refund an order that is held although its step has succeeded", async () => {
   const refunded: string[] = [];
   const Orders = workflow("order", async (_: void, { key, step }) => {
