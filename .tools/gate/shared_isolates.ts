@@ -37,9 +37,6 @@ const SUITES = Object.entries({
   "tests/sim/": "simulations",
 });
 
-/** The quick files that take longest. Their suites start first, so that no core is idle while the last one ends. */
-const LONGEST_QUICK = ["tests/examples/printed_output_", "tests/cluster/threads/threads_"];
-
 /** A file that begins with this keeps its own isolate, because it measures the heap or changes global state. */
 const OWN_ISOLATE = "// Needs its own isolate:";
 
@@ -58,7 +55,7 @@ interface ModuleOptions {
  */
 export async function testModules({ directory, part, excluded }: ModuleOptions): Promise<string[]> {
   const files = (await testFiles(excluded)).filter(({ path }) => partOf(path) === part);
-  return await suiteModules(directory, files, part);
+  return await suiteModules(directory, files);
 }
 
 /** Like {@linkcode testModules}, for the quick files that call `heavyTest`. */
@@ -66,22 +63,21 @@ export async function mixedModules(directory: string, excluded: readonly string[
   const files = (await testFiles(excluded))
     .filter(({ path, text }) => partOf(path) === "quick" && /\bheavyTest\(/.test(text));
   await Deno.mkdir(`${directory}/mixed`);
-  return await suiteModules(`${directory}/mixed`, files, "quick");
+  return await suiteModules(`${directory}/mixed`, files);
 }
 
-async function suiteModules(directory: string, files: readonly SourceFile[], part: TestPart): Promise<string[]> {
+async function suiteModules(directory: string, files: readonly SourceFile[]): Promise<string[]> {
   const groups = Map.groupBy(files, (file) => {
     return suiteOf(file) ?? (file.text.startsWith(OWN_ISOLATE) ? file.path : file.path.replace(/[^/]+$/, ""));
   });
-  const ordered = [...groups].sort(([, a], [, b]) => rankOf(a, part) - rankOf(b, part) || b.length - a.length);
+  const ordered = [...groups].sort(([, a], [, b]) => rankOf(a) - rankOf(b) || b.length - a.length);
   return (await Promise.all(ordered.map(([name, group]) => byPermissions(directory, name, group)))).flat();
 }
 
-/** The place of a group's first file in the list of the longest ones. Other groups come after all of those. */
-function rankOf(group: readonly SourceFile[], part: TestPart): number {
-  const longest = part === "quick" ? LONGEST_QUICK : HEAVY;
-  const rank = longest.findIndex((start) => group.some(({ path }) => path.startsWith(start)));
-  return rank === -1 ? longest.length : rank;
+/** The place of a group's first file in the list of the heavy ones. Other groups come after all of those. */
+function rankOf(group: readonly SourceFile[]): number {
+  const rank = HEAVY.findIndex((start) => group.some(({ path }) => path.startsWith(start)));
+  return rank === -1 ? HEAVY.length : rank;
 }
 
 /** The paths of the test files by suite, for plain `deno test`. Those that are in none form the suite "others". */

@@ -4,4 +4,3 @@ await import("../support/quiet.ts");
 await import("../cluster/compat/peering_test.ts");
 await import("../cluster/node/actor_watches_memory_test.ts");
 await import("../cluster/threads/log_test.ts");
-await import("../cluster/threads/threads_test.ts");

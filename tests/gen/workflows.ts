@@ -59,7 +59,6 @@ await import("../src/workflow/journal/requests_test.ts");
 await import("../src/workflow/journal/reruns_test.ts");
 await import("../src/workflow/journal/reuse_test.ts");
 await import("../src/workflow/journal/unreceived_test.ts");
-await import("../src/workflow/lending/faults_test.ts");
 await import("../src/workflow/lending/lending_test.ts");
 await import("../src/workflow/output/erased_test.ts");
 await import("../src/workflow/output/output_test.ts");

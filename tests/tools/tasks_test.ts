@@ -6,7 +6,7 @@ import { SOAKS } from "../../.tools/tasks/soak.ts";
 import { needs } from "../support/permissions.ts";
 import { runProgram } from "../support/program.ts";
 import { isThere, readSources } from "../../.tools/lint/source_tree.ts";
-import { HEAVY, LONG, LONG_POSTGRES, partOf } from "../../.tools/gate/test_lists.ts";
+import { HEAVY, LONG, LONG_POSTGRES } from "../../.tools/gate/test_lists.ts";
 
 needs("read", "run");
 
@@ -34,6 +34,8 @@ Deno.test("every entry in the list of heavy tests matches a test file", async ()
 });
 
 Deno.test("every entry in the lists of long tests matches a test file that is not listed as heavy", async () => {
-  const paths = (await readSources("_test.ts")).map(({ path }) => path).filter((path) => partOf(path) !== "heavy");
-  assertEquals([...LONG, ...LONG_POSTGRES].filter((start) => !paths.some((path) => path.startsWith(start))), []);
+  const files = await readSources("_test.ts");
+  const long = [...LONG, ...LONG_POSTGRES];
+  assertEquals(long.filter((start) => !files.some(({ path }) => path.startsWith(start))), []);
+  assertEquals(long.filter((start) => HEAVY.some((heavy) => heavy.startsWith(start))), []);
 });

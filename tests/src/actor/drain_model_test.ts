@@ -89,6 +89,8 @@ class Forest {
 }
 
 Deno.test("draining a random actor tree handles each accepted message once and reports the rest", async () => {
+  // A shutdown gives up on an open late reply only after some real time, so the seeds wait for that together.
+  const checks: Promise<void>[] = [];
   for (let seed = 1; seed <= sampleOf(150); seed++) {
     const forest = new Forest(seed);
     const { clock, system } = forest.stage;
@@ -106,18 +108,22 @@ Deno.test("draining a random actor tree handles each accepted message once and r
     await send(20);
     const ended = system.shutdown({ timeout: Infinity });
     await clock.advance(5_000);
-    await Promise.all([stopped, ended, clock.settle()]);
-    const reasons = new Set(events.flatMap((event) => event.kind === "dead-letter" ? [event.reason] : []));
-    // Only the drain of a single actor refuses senders.
-    assert(reasons.isSubsetOf(new Set(stopsOne ? ["closed"] : [])), `seed ${seed}: ${[...reasons]}`);
-    for (const { told, handled } of forest.fates) {
-      // Whose late reply was still open had been handled, too.
-      const wasTaken = told === "sent" || told === "HandlerAbandonedError";
-      assert(
-        wasTaken || told === "full" || (stopsOne && ["closed", "MailboxClosedError"].includes(told)),
-        `seed ${seed}: ${told}`,
-      );
-      assertEquals(handled, wasTaken ? 1 : 0, `seed ${seed}: ${told}`);
-    }
+    checks.push(Promise.all([stopped, ended, clock.settle()]).then(() => checkFates(forest, events, seed, stopsOne)));
   }
+  await Promise.all(checks);
 });
+
+function checkFates(forest: Forest, events: ReturnType<typeof recordEvents>, seed: number, stopsOne: boolean): void {
+  const reasons = new Set(events.flatMap((event) => event.kind === "dead-letter" ? [event.reason] : []));
+  // Only the drain of a single actor refuses senders.
+  assert(reasons.isSubsetOf(new Set(stopsOne ? ["closed"] : [])), `seed ${seed}: ${[...reasons]}`);
+  for (const { told, handled } of forest.fates) {
+    // Whose late reply was still open had been handled, too.
+    const wasTaken = told === "sent" || told === "HandlerAbandonedError";
+    assert(
+      wasTaken || told === "full" || (stopsOne && ["closed", "MailboxClosedError"].includes(told)),
+      `seed ${seed}: ${told}`,
+    );
+    assertEquals(handled, wasTaken ? 1 : 0, `seed ${seed}: ${told}`);
+  }
+}

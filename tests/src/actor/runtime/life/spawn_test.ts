@@ -118,7 +118,7 @@ Deno.test("an endless chain of spawns does not starve timers", async () => {
   system.spawn(() => new Link());
   await new Promise((resolve) => setTimeout(resolve, 10));
   assert(spawned < 1_000_000, `the timer fired only after ${spawned} actors`);
-  await system.shutdown();
+  await system.shutdown({ drain: false });
 });
 
 Deno.test("an actor's name is already reserved while its factory runs, and the factory can call shutdown()", async () => {

@@ -217,7 +217,7 @@ Deno.test("a failed ask that is never awaited is reported at shutdown", async ()
   // The first ask has timed out when this one has.
   await shop.send({ type: "get" }, { timeout: 5 }).catch(String);
   await new Promise((resolve) => setTimeout(resolve, 0));
-  await system.shutdown();
+  await system.shutdown({ timeout: 10 });
   await new Promise((resolve) => setTimeout(resolve, 0));
   assertEquals(events.flatMap((event) => event.kind === "failed" ? [event.addr.id] : []), ["/Shop-1"]);
 });
