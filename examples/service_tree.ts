@@ -11,7 +11,9 @@ import type { ActorRef, AddrOf, ContextOf, MessagesOf } from "@cinema/cinema";
 
 class Database extends MethodActor {
   override async started(ctx: ContextOf<Database>): Promise<void> {
-    await ctx.sleep(500); // connect here, and pass ctx.stopping as the signal
+    // Connect here, with ctx.signal. A shutdown waits for that, unless you give up when ctx.stopping aborts. Do not tie
+    // the open connection to ctx.stopping, which aborts before the last queries.
+    await ctx.sleep(500);
   }
   override stopped(): void {
     // Disconnect here, if connected: this also runs after a failed or aborted start.

@@ -6,6 +6,7 @@
 import type { AnyAddr } from "./addr.ts";
 import { CinemaError } from "../base/cinema_error.ts";
 import type { Cell } from "./runtime/life/cell.ts";
+import { isFailure } from "./runtime/life/control_requests.ts";
 import { addStartWait } from "./runtime/life/start_wait.ts";
 import { noteWait } from "./runtime/sending/deadlocks.ts";
 import { currentSender } from "./runtime/sending/sender.ts";
@@ -115,7 +116,7 @@ function whyCannotStart(cell: Cell): CinemaError | undefined {
   const parentIncarnation = parent?.loop.incarnation;
   // With the reason of one of the parent's signals as its cause, an error does not count as a failure of the parent.
   if (terminated !== undefined) {
-    const cause = terminated.reason === "shutdown" ? parentIncarnation?.stopping.reason : terminated.error;
+    const cause = isFailure(terminated.reason) ? terminated.error : parentIncarnation?.stopping.reason;
     return startError(cell, `it has ended (${terminated.reason})`, cause);
   }
   if (!parent?.isBusy) return undefined;

@@ -171,22 +171,25 @@ test("whenStarted() resolves for a child that still runs while its parent stops 
   assertEquals(await stage.after(0), "web- db- app-");
 });
 
-test("a start that gives up at ctx.stopping fails none of the ancestors that wait for it, and logs nothing", async () => {
-  using log = recordLog();
-  await using stage = new TreeStage();
-  const started: Job = async (ctx) => {
-    await new Promise((resolve) => ctx.stopping.onabort = resolve);
-    await ctx.sleep(10);
-    ctx.stopping.throwIfAborted();
-  };
-  const storage: Plan = { started: stage.inOrder({ db: { started } }) };
-  const app = stage.add("app", { started: stage.inOrder({ storage, web: {} }) });
-  await stage.after(0);
-  assertEquals((await stage.settle(stage.system.shutdown())).ms, 10);
-  const ends = await Promise.all([stage.at("db"), stage.at("storage"), app].map(({ closed }) => closed));
-  assertEquals(ends.map(({ reason }) => reason), ["shutdown", "shutdown", "shutdown"]);
-  assertEquals(log.records, []);
-});
+for (const reason of ["shutdown", "stopped"]) {
+  test(`ancestors that wait for a start which gives up at ctx.stopping end silently, as "${reason}"`, async () => {
+    using log = recordLog();
+    await using stage = new TreeStage();
+    const started: Job = async (ctx) => {
+      await new Promise((resolve) => ctx.stopping.onabort = resolve);
+      await ctx.sleep(10);
+      ctx.stopping.throwIfAborted();
+    };
+    const storage: Plan = { started: stage.inOrder({ db: { started } }) };
+    const app = stage.add("app", { started: stage.inOrder({ storage, web: {} }) });
+    await stage.after(0);
+    const stopped = reason === "shutdown" ? stage.system.shutdown() : stage.system.stop(app, { drain: true });
+    assertEquals((await stage.settle(stopped)).ms, 10);
+    const ends = await Promise.all([stage.at("db"), stage.at("storage"), app].map(({ closed }) => closed));
+    assertEquals(ends.map((end) => end.reason), [reason, reason, reason]);
+    assertEquals(log.records, []);
+  });
+}
 
 test("a start that outlasts a shutdown is aborted and logged", async () => {
   using log = recordLog();
