@@ -73,7 +73,7 @@ export const OBSERVER_CHECKS: readonly EngineCheck[] = [
       await browser.shows("dialog", /3 Jan 2026\D+07:00:00 UTC/);
       await browser.screenshot("backfill");
       await press("Backfill 3 times");
-      await browser.shows("#toasts", /3 scheduled times/);
+      await browser.shows("#toasts", /Backfilling 3 times/);
 
       await browser.click("#tab-workflows");
       await press("Start workflow");
