@@ -200,7 +200,7 @@ export async function testTools(t: Deno.TestContext, project: Project, database?
     );
   }
   await t.step("the leak check of vitest finds no pending promise after a shutdown", async () => {
-    assertNotMatch(await project.sh("npx vitest run --detect-async-leaks leaks.test.js 2>&1"), /\d leaks?\b/);
+    assertNotMatch(await project.sh("npx vitest run leaks.test.js --detect-async-leaks 2>&1"), /\d leaks?\b/);
   });
   await t.step("the package works under --watch with a preload", async () => {
     await using running = await project.start("--watch --require ./preload.cjs main.js");
