@@ -109,13 +109,15 @@ async function close(project: Project, file: string, code: string): Promise<Clos
   return closing;
 }
 
-/**
- * Checks that a program closes cleanly, and only thanks to the manual's listener. `code` listens on the project's
- * `PORT`, and answers `/test/:name` with `bodyOf(name, server)`.
- */
+/** `code` listens on the project's `PORT`, and answers `/test/:name` with `bodyOf(name, server)`. */
 export async function assertClosesCleanly(project: Project, file: string, code: string): Promise<void> {
-  assertMatch(code, ANY_LISTENER);
   assertEquals(await close(project, file, code), CLEAN);
+}
+
+/** Checks that a program closes cleanly, and only thanks to the manual's listener. */
+export async function assertClosesByListener(project: Project, file: string, code: string): Promise<void> {
+  assertMatch(code, ANY_LISTENER);
+  await assertClosesCleanly(project, file, code);
   assertEquals((await close(project, file, code.replace(ANY_LISTENER, ""))).isServedAgain, true);
 }
 
@@ -131,7 +133,7 @@ export async function testClosing(t: Deno.TestContext, project: Project): Promis
     ${LISTENER}
     server.listen(process.env.PORT, "127.0.0.1");
     ${edited(onSigterm, FOR_NODE)}`;
-  await t.step("the listener closes a busy connection", () => assertClosesCleanly(project, "plain.js", plain));
+  await t.step("the listener closes a busy connection", () => assertClosesByListener(project, "plain.js", plain));
   await t.step("closeIdleConnections() in its place cuts the download off", async () => {
     const code = edited(plain, { "socket.destroySoon()": "server.closeIdleConnections()" });
     assertEquals((await close(project, "plain.js", code)).isDownloadWhole, false);

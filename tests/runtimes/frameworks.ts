@@ -4,7 +4,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { delay } from "@std/async";
 import { freePort } from "../../.tools/postgres/server.ts";
 import { edited } from "../examples/edited.ts";
-import { assertClosesCleanly } from "./closing.ts";
+import { assertClosesByListener, assertClosesCleanly } from "./closing.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 import { type Row, testStopping } from "./stopping.ts";
@@ -156,7 +156,7 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   });
   for (const [framework, route] of Object.entries(CLOSING_ROUTES)) {
     await t.step(`${framework} closes a busy connection at a signal, and finishes a download`, async () => {
-      await assertClosesCleanly(project, "closing.ts", files[`${framework}.ts`] + route);
+      await assertClosesByListener(project, "closing.ts", files[`${framework}.ts`] + route);
     });
   }
   await t.step("NestJS closes a busy connection at a signal, and finishes a download", async () => {
