@@ -11,8 +11,8 @@ import type { ActorRef, AddrOf, ContextOf, MessagesOf } from "@cinema/cinema";
 
 class Database extends MethodActor {
   override async started(ctx: ContextOf<Database>): Promise<void> {
-    // Connect here, with ctx.signal. A shutdown waits for that, unless you give up when ctx.stopping aborts. Do not tie
-    // the open connection to ctx.stopping, which aborts before the last queries.
+    // Connect here, with ctx.signal. A shutdown waits for that, unless you throw the reason of ctx.stopping when it
+    // aborts. Do not tie the open connection to ctx.stopping, which aborts before the last queries.
     await ctx.sleep(500);
   }
   override stopped(): void {

@@ -25,7 +25,7 @@ export interface WhenStartedOptions {
   readonly timeout?: number | undefined;
   /**
    * Rejects the wait with the signal's reason. An actor that waits for anything but its own child should pass
-   * `ctx.stopping`, so that the wait does not delay its stop.
+   * `ctx.signal`, or `ctx.stopping` in its `started` hook, so that the wait does not delay its stop.
    */
   readonly signal?: AbortSignal | undefined;
 }
