@@ -182,7 +182,9 @@ needs("run");
 
 heavyTest("a small heap survives a flood of keys, and admits new ones after those have ended", async () => {
   const program = new URL("./key_flood_program.ts", import.meta.url).href;
-  const { stdout, stderr } = await runProgram("--quiet", "--v8-flags=--max-old-space-size=96", program);
+  // The gate turns off concurrent collection, without which garbage in so small a heap can reach the full share.
+  const usualCollector = { env: { DENO_V8_FLAGS: "--max-old-space-size=96" } };
+  const { stdout, stderr } = await runProgram("--quiet", program, usualCollector);
   assertEquals(stderr, "");
   assertEquals(JSON.parse(stdout), { refusedInGarbage: 0, refusedInFlood: 1_000, refusedAfterwards: 0 });
 });
