@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: denoland/setup-deno@v2.0.4
         with:
-          deno-version: 2.9.10
+          deno-version: 2.9.11
       - id: pages
         uses: actions/configure-pages@v6
       - run: deno task site "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" "$SITE_URL"

@@ -29,7 +29,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 26
-      - run: npx -y deno@2.9.10 task ${{ matrix.task }}
+      - run: npx -y deno@2.9.11 task ${{ matrix.task }}
 
   # The oldest and the latest Deno that the README promises. Some checks, such as those of TLS, depend on the runtime.
   deno-versions:
@@ -57,7 +57,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: denoland/setup-deno@v2.0.4
         with:
-          deno-version: 2.9.10
+          deno-version: 2.9.11
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends iproute2 nftables pgbouncer
       - name: Run the suite as root, and fail if it skips itself
         run: |

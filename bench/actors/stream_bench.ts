@@ -51,7 +51,8 @@ compare({
 /** A stream that has its next item as soon as it is asked for it. */
 function numbers(): ReadableStream<number> {
   let n = 0;
-  return new ReadableStream<number>({
-    pull: (controller) => n < ITEMS ? controller.enqueue(n++) : controller.close(),
-  }, { highWaterMark: 0 });
+  return new ReadableStream<number>(
+    { pull: (controller) => n < ITEMS ? controller.enqueue(n++) : controller.close() },
+    { highWaterMark: 0 },
+  );
 }

@@ -71,11 +71,14 @@ export const SYSTEMS: readonly System[] = [
     title: "Restate",
     isPeer: true,
     lacks: ["in process"],
-    commands: (folder) => [[
-      `${NPM}/node_modules/@restatedev/restate-server-linux-${Deno.build.arch === "x86_64" ? "x64" : "arm64"}` +
-      "/bin/restate-server",
-      ...["--config-file", `${NPM}/restate.toml`, "--no-logo", "--base-dir", folder],
-    ], [NODE, `${NPM}/restate.ts`]],
+    commands: (folder) => [
+      [
+        `${NPM}/node_modules/@restatedev/restate-server-linux-${Deno.build.arch === "x86_64" ? "x64" : "arm64"}` +
+        "/bin/restate-server",
+        ...["--config-file", `${NPM}/restate.toml`, "--no-logo", "--base-dir", folder],
+      ],
+      [NODE, `${NPM}/restate.ts`],
+    ],
     async register() {
       using admin = new Client(25_002);
       return await admin.post("/deployments", { uri: "http://127.0.0.1:25003" });
@@ -87,15 +90,18 @@ export const SYSTEMS: readonly System[] = [
     isPeer: true,
     isSlow: true,
     lacks: ["rooms", "in process"],
-    commands: (folder) => [[
-      ...["temporal", "server", "start-dev", "--headless", "--disable-config-file", "--disable-config-env"],
-      ...["--ip", "127.0.0.1", "--port", "25005", "--http-port", "25006", "--metrics-port", "25007"],
-      ...["--db-filename", `${folder}/temporal.db`, "--log-level", "error"],
-      ...["--sqlite-pragma", "journal_mode=WAL", "--sqlite-pragma", "synchronous=FULL"],
-      ...["--dynamic-config-value", "frontend.enableServerVersionCheck=false"],
-      // In its favour: by default it looks for new tasks 20 times a second, which makes a step take 100 ms.
-      ...["--dynamic-config-value", "history.transferProcessorMaxPollRPS=1000"],
-    ], [NODE, `${NPM}/temporal.ts`, folder]],
+    commands: (folder) => [
+      [
+        ...["temporal", "server", "start-dev", "--headless", "--disable-config-file", "--disable-config-env"],
+        ...["--ip", "127.0.0.1", "--port", "25005", "--http-port", "25006", "--metrics-port", "25007"],
+        ...["--db-filename", `${folder}/temporal.db`, "--log-level", "error"],
+        ...["--sqlite-pragma", "journal_mode=WAL", "--sqlite-pragma", "synchronous=FULL"],
+        ...["--dynamic-config-value", "frontend.enableServerVersionCheck=false"],
+        // In its favour: by default it looks for new tasks 20 times a second, which makes a step take 100 ms.
+        ...["--dynamic-config-value", "history.transferProcessorMaxPollRPS=1000"],
+      ],
+      [NODE, `${NPM}/temporal.ts`, folder],
+    ],
   },
   { id: "cinema-postgres-replica", title: "Cinema as a replica", isOnPostgres: true, commands: onDeno("cinema.ts") },
   {
@@ -226,10 +232,20 @@ export const SYSTEMS: readonly System[] = [
 ];
 
 function bullMq(file: string, ...flags: string[]): System["commands"] {
-  return (folder, port = REDIS_PORT) => [[
-    ...["redis-server", "--bind", "127.0.0.1", "--port", `${REDIS_PORT}`, "--dir", folder],
-    ...["--appendonly", "yes", "--appendfsync", "always", "--save", ""],
-  ], [NODE, `${NPM}/${file}`, `${port}`, ...flags]];
+  return (
+    folder,
+    port = REDIS_PORT,
+  ) => [
+    [...["redis-server", "--bind", "127.0.0.1", "--port", `${REDIS_PORT}`, "--dir", folder], ...[
+      "--appendonly",
+      "yes",
+      "--appendfsync",
+      "always",
+      "--save",
+      "",
+    ]],
+    [NODE, `${NPM}/${file}`, `${port}`, ...flags],
+  ];
 }
 
 function onNode(file: string): System["commands"] {

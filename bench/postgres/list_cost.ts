@@ -141,8 +141,8 @@ await measure("PostgreSQL", async (schema, count) => {
   // One statement for all tags is faster than the trigger.
   await client.run(`alter table ${schema}.run disable trigger run_added;
     insert into ${schema}.run select 'order/' || n, 'order/0', ${
-    columnsOf(count)
-  } from generate_series(1, ${count}) as n;
+      columnsOf(count)
+    } from generate_series(1, ${count}) as n;
     insert into ${schema}.tag select ${tagHash("kind", "value")}, status, started_at, stream
       from ${schema}.run, json_array_elements_text(tags::json)`);
   return store;

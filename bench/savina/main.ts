@@ -87,13 +87,16 @@ async function compare(contenders: readonly string[], names: readonly Name[]): P
   }
   const means = columns.map((_, n) => Math.exp(sum(rows.map(({ ratios }) => Math.log(ratios[n]!))) / rows.length));
   const show = (ratio: number) => ratio.toFixed(ratio < 10 ? 2 : 0);
-  console.log(table(["floor", ...columns.map(({ title }) => title)], [
-    ...rows.map(({ name, floorMs, ratios }) => ({
-      name: name.replaceAll("_", " "),
-      cells: [`${floorMs.toFixed(0)} ms`, ...ratios.map(show)],
-    })),
-    { name: "geometric mean", cells: ["", ...means.map(show)] },
-  ]));
+  console.log(table(
+    ["floor", ...columns.map(({ title }) => title)],
+    [
+      ...rows.map(({ name, floorMs, ratios }) => ({
+        name: name.replaceAll("_", " "),
+        cells: [`${floorMs.toFixed(0)} ms`, ...ratios.map(show)],
+      })),
+      { name: "geometric mean", cells: ["", ...means.map(show)] },
+    ],
+  ));
 }
 
 /** Runs programs in one process and gives their times in ms. Throws where a result is wrong. */

@@ -68,13 +68,16 @@ export class Socket {
 
   // `conn.readable` would close the whole socket when the client closes its half, so no reply could be sent.
   #bytes(): ReadableStream<Uint8Array<ArrayBuffer>> {
-    return new ReadableStream({
-      pull: async (controller) => {
-        const length = await this.#conn.read(this.#buffer);
-        if (length === null) controller.close();
-        else controller.enqueue(this.#buffer.slice(0, length));
+    return new ReadableStream(
+      {
+        pull: async (controller) => {
+          const length = await this.#conn.read(this.#buffer);
+          if (length === null) controller.close();
+          else controller.enqueue(this.#buffer.slice(0, length));
+        },
       },
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
   }
 
   /** Reads to the end. TCP resets a socket that is closed with unread bytes, which can lose the final text. */

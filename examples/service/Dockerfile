@@ -1,4 +1,4 @@
-FROM denoland/deno:2.9.10
+FROM denoland/deno:2.9.11
 WORKDIR /app
 COPY . .
 RUN deno install --entrypoint main.ts && chown -R deno:deno "$DENO_DIR"

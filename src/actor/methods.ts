@@ -217,7 +217,7 @@ export type MethodMessage<A, K extends keyof A & string> =
   & (K extends "then" | "toJSON" ? { "~uncallable": `${K}() cannot be a message, because JavaScript itself calls it` }
     : A[K] extends ((fields: infer F) => void) | object ? unknown extends F ? unknown
       : [F] extends [undefined | void] ? unknown
-        // Without `strictNullChecks`, every type takes `undefined`.
+      // Without `strictNullChecks`, every type takes `undefined`.
       : (undefined extends string ? false : undefined extends F ? true : false) extends true ? {
           "~uncallable": `${K}() always gets an object, so its parameter cannot be optional: make its fields optional`;
         }

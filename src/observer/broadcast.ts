@@ -27,16 +27,19 @@ class Viewer {
 
   constructor(now: number, gone: () => void) {
     this.since = now;
-    this.readable = new ReadableStream<Uint8Array>({
-      start: (controller) => {
-        this.#controller = controller;
+    this.readable = new ReadableStream<Uint8Array>(
+      {
+        start: (controller) => {
+          this.#controller = controller;
+        },
+        pull: () => {
+          this.#isWanted = true;
+          this.#flush();
+        },
+        cancel: gone,
       },
-      pull: () => {
-        this.#isWanted = true;
-        this.#flush();
-      },
-      cancel: gone,
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
   }
 
   /** Sends `event` in place of one that was not read. */

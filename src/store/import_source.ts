@@ -107,18 +107,21 @@ function transcoder(encoding: string): ReadableWritablePair<Chunk, Chunk> {
 /** Passes `source` through `decoder`, and distinguishes the decoder's errors from those of the source. */
 async function* decodeChunks(source: Chunks, formatName: string, decoder: ReadableWritablePair<Chunk, Chunk>): Chunks {
   let failure: { readonly error: unknown } | undefined;
-  const input = new ReadableStream<Chunk>({
-    async pull(controller) {
-      const { value, done } = await source.next().catch((error) => {
-        failure = { error };
-        throw error;
-      });
-      if (done) return controller.close();
-      for (let from = 0; from < value.length; from += DECODE_CHUNK_BYTES) {
-        controller.enqueue(value.slice(from, from + DECODE_CHUNK_BYTES));
-      }
+  const input = new ReadableStream<Chunk>(
+    {
+      async pull(controller) {
+        const { value, done } = await source.next().catch((error) => {
+          failure = { error };
+          throw error;
+        });
+        if (done) return controller.close();
+        for (let from = 0; from < value.length; from += DECODE_CHUNK_BYTES) {
+          controller.enqueue(value.slice(from, from + DECODE_CHUNK_BYTES));
+        }
+      },
     },
-  }, { highWaterMark: 0 });
+    { highWaterMark: 0 },
+  );
   let line = 1;
   try {
     for await (const bytes of input.pipeThrough(decoder)) {

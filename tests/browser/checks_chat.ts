@@ -258,11 +258,14 @@ export const CHAT_CHECKS: readonly Check[] = [
       await ada.goto(`${demo.url}?room=kitchen`);
       await submit(ada, "ask", "Why?");
       await ada.locator("#answer", { hasText: "You asked" }).waitFor();
-      assertEquals({
-        notice: await ada.locator("#notice").textContent(),
-        problem: (await chatOf(ada)).problem,
-        canSay: await ada.locator("#say input").isEnabled(),
-      }, { notice: "There is no such room. Choose one of these: lobby, films, music.", problem: "", canSay: false });
+      assertEquals(
+        {
+          notice: await ada.locator("#notice").textContent(),
+          problem: (await chatOf(ada)).problem,
+          canSay: await ada.locator("#say input").isEnabled(),
+        },
+        { notice: "There is no such room. Choose one of these: lobby, films, music.", problem: "", canSay: false },
+      );
       await screenshot(ada, "chat_wrong_room");
     },
   },

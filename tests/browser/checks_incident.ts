@@ -145,10 +145,10 @@ export const INCIDENT_CHECKS: readonly Check[] = [
         assertMatch(await dialog.innerText(), remedy);
         assertMatch(await dialog.innerText(), /You need not cancel again/);
         await checkLooks(page, "cancel_after");
-        assertEquals([await page.locator(".toast").count(), (await entities.at(Orders, "1").status()).kind], [
-          0,
-          "held",
-        ]);
+        assertEquals(
+          [await page.locator(".toast").count(), (await entities.at(Orders, "1").status()).kind],
+          [0, "held"],
+        );
         await entities.at(Orders, "2").pause();
         await enter(world, "workflow?kind=order&key=2");
         await press(page, "Retry");

@@ -29,7 +29,7 @@ class Checkout {
   charged = 0;
   recorded = 0;
 
-  constructor(addr: Addr<Do>, record: () => Promise<unknown>, ms: number = 10) {
+  constructor(addr: Addr<Do>, record: () => Promise<unknown>, ms = 10) {
     const order = act(async (ctx) => {
       await ctx.sleep(ms);
       this.charged++;

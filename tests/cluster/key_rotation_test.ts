@@ -27,9 +27,12 @@ function echo(node: ClusterNode, id: string, text: string): Promise<string> {
 Deno.test("a rolling key rotation loses no member and no call", async () => {
   const [old, fresh] = ["old key", "new key"].map((text) => text.padEnd(32, "."));
   await using system = new ActorSystem();
-  const options: ClusterNodeOptions[] = [{ key: old! }, { key: [old!, fresh!] }, { key: [fresh!, old!] }, {
-    key: fresh!,
-  }];
+  const options: ClusterNodeOptions[] = [
+    { key: old! },
+    { key: [old!, fresh!] },
+    { key: [fresh!, old!] },
+    { key: fresh! },
+  ];
   const ids = ["one", "two", "three"];
   const nodes = [await join("one", system, [], options[0]!)];
   try {

@@ -37,11 +37,10 @@ Deno.test("chat/main.ts --help shows how to use it", async () => {
 
 Deno.test("chat/main.ts says what is wrong with its arguments", async () => {
   const { code, stderr } = await run("--prot", "1");
-  assertEquals([code, stderr.startsWith("Unknown option '--prot'"), stderr.endsWith(`\n\n${USAGE}\n`)], [
-    2,
-    true,
-    true,
-  ]);
+  assertEquals(
+    [code, stderr.startsWith("Unknown option '--prot'"), stderr.endsWith(`\n\n${USAGE}\n`)],
+    [2, true, true],
+  );
 });
 
 Deno.test("chat/main.ts says that its port is in use, or that it cannot listen there", async () => {

@@ -41,10 +41,10 @@ Deno.test("cluster_pingpong/server.ts says that its port is in use", async () =>
 
 Deno.test("cluster_pingpong/ shows how to use it, and says what is wrong with its argument", async () => {
   const help = await runProgram("--allow-net", CLIENT, "--help");
-  assertEquals([help.code, help.stdout], [
-    0,
-    "Usage: deno run --allow-net examples/cluster_pingpong/client.ts [port]\n",
-  ]);
+  assertEquals(
+    [help.code, help.stdout],
+    [0, "Usage: deno run --allow-net examples/cluster_pingpong/client.ts [port]\n"],
+  );
   const wrong = await runProgram("--allow-net", SERVER, "eighty");
   assertEquals(wrong.code, 2);
   assertMatch(wrong.stderr, /^Cannot use "eighty" as a port: /);

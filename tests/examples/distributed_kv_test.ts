@@ -123,11 +123,10 @@ Deno.test("distributed_kv/main.ts reports a port in use or a malformed seed in o
 Deno.test("distributed_kv/main.ts shows how to use it, and says what is wrong with its arguments", async () => {
   assertEquals(await runProgram("--allow-net", MAIN, "--help"), { code: 0, stdout: `${USAGE}\n`, stderr: "" });
   const { code, stderr } = await runProgram("--allow-net", MAIN, "node-1", "--prot", "1");
-  assertEquals([code, stderr.startsWith("Unknown option '--prot'"), stderr.endsWith(`\n\n${USAGE}\n`)], [
-    2,
-    true,
-    true,
-  ]);
+  assertEquals(
+    [code, stderr.startsWith("Unknown option '--prot'"), stderr.endsWith(`\n\n${USAGE}\n`)],
+    [2, true, true],
+  );
 });
 
 Deno.test({

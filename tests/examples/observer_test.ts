@@ -106,11 +106,10 @@ Deno.test("observer/main.ts --empty shows a system without actors, and says when
 Deno.test("observer/main.ts --help shows how to use it, and a wrong argument is reported", async () => {
   assertEquals(await runProgram(...MAIN, "--help"), { code: 0, stdout: `${USAGE}\n`, stderr: "" });
   const { code, stderr } = await runProgram(...MAIN, "--prot", "1");
-  assertEquals([code, stderr.startsWith("Unknown option '--prot'"), stderr.endsWith(`\n\n${USAGE}\n`)], [
-    2,
-    true,
-    true,
-  ]);
+  assertEquals(
+    [code, stderr.startsWith("Unknown option '--prot'"), stderr.endsWith(`\n\n${USAGE}\n`)],
+    [2, true, true],
+  );
 });
 
 Deno.test({

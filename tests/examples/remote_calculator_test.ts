@@ -73,10 +73,10 @@ Deno.test("remote_calculator/server.ts says that its port is in use", async () =
 
 Deno.test("remote_calculator/ shows how to use it, and says what is wrong with its argument", async () => {
   const help = await run("client.ts", "--help");
-  assertEquals([help.code, help.stdout], [
-    0,
-    "Usage: deno run --allow-net examples/remote_calculator/client.ts [port]\n",
-  ]);
+  assertEquals(
+    [help.code, help.stdout],
+    [0, "Usage: deno run --allow-net examples/remote_calculator/client.ts [port]\n"],
+  );
   const wrong = await run("server.ts", "eighty");
   assertEquals(wrong.code, 2);
   assertMatch(wrong.stderr, /^Cannot use "eighty" as a port: /);

@@ -110,13 +110,16 @@ Deno.test("service/: the Dockerfile's health check asks the port of the process'
   const bad = `${failing.addr.port}`;
   const check = async (env: Record<string, string>) =>
     (await new Deno.Command(Deno.execPath(), { args, env, signal: AbortSignal.timeout(HANG_MS) }).output()).code;
-  assertEquals({
-    web: await check({ PORT: good, WORKER_PORT: bad }),
-    failingWeb: await check({ PORT: bad }),
-    worker: await check({ ROLE: "worker", PORT: bad, WORKER_PORT: good }),
-    failingWorker: await check({ ROLE: "worker", PORT: good, WORKER_PORT: bad }),
-    workerWithoutPort: await check({ ROLE: "worker", PORT: bad }),
-  }, { web: 0, failingWeb: 1, worker: 0, failingWorker: 1, workerWithoutPort: 0 });
+  assertEquals(
+    {
+      web: await check({ PORT: good, WORKER_PORT: bad }),
+      failingWeb: await check({ PORT: bad }),
+      worker: await check({ ROLE: "worker", PORT: bad, WORKER_PORT: good }),
+      failingWorker: await check({ ROLE: "worker", PORT: good, WORKER_PORT: bad }),
+      workerWithoutPort: await check({ ROLE: "worker", PORT: bad }),
+    },
+    { web: 0, failingWeb: 1, worker: 0, failingWorker: 1, workerWithoutPort: 0 },
+  );
 });
 
 heavyTest("service/: its passing tests print no failure and no stack", async () => {

@@ -80,14 +80,17 @@ const anyBlueprint: fc.Arbitrary<Blueprint> = fc.record({
   parent: fc.option(fc.nat(5), { nil: undefined, freq: 2 }),
   strategy: fc.constantFrom(...Object.keys(STRATEGIES) as Blueprint["strategy"][]),
   failsToRestart: mostly([false], true),
-  options: fc.record({
-    idleTimeout: fc.constant(5_000),
-    capacity: fc.integer({ min: 1, max: 3 }),
-    maxWaiting: fc.nat(3),
-    handlerTimeout: fc.constantFrom(60, 4_000),
-    stopTimeout: fc.constantFrom(0, 150, 20_000),
-    children: fc.constantFrom("one-for-one", "one-for-all", "rest-for-one"),
-  }, { requiredKeys: [] }),
+  options: fc.record(
+    {
+      idleTimeout: fc.constant(5_000),
+      capacity: fc.integer({ min: 1, max: 3 }),
+      maxWaiting: fc.nat(3),
+      handlerTimeout: fc.constantFrom(60, 4_000),
+      stopTimeout: fc.constantFrom(0, 150, 20_000),
+      children: fc.constantFrom("one-for-one", "one-for-all", "rest-for-one"),
+    },
+    { requiredKeys: [] },
+  ),
 });
 
 const anyPause = mostly([0, 0, 10], 200, 6_000);

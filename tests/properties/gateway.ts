@@ -15,23 +15,26 @@ function mostly(right: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {
   return fc.oneof({ weight: 20, arbitrary: right }, fc.jsonValue({ maxDepth: 2 }), fc.constantFrom(...TRAPS));
 }
 
-const anyFrame = fc.record({
-  op: mostly(fc.constantFrom(...CALLS, ...SUBSCRIPTIONS, "send", "more", "end", "ping")),
-  n: mostly(fc.oneof(fc.nat(20), anyCount())),
-  kind: mostly(fc.constantFrom("room", "room", "answer", "tally", "closed")),
-  key: mostly(fc.constantFrom("@ada", "@bob")),
-  value: mostly(fc.record({
-    type: mostly(fc.constantFrom("say", "count", "whisper", "erase")),
-    text: mostly(fc.oneof(anyText(8), fc.constantFrom("crash", "reject"))),
-    user: fc.constant("bob"),
-  })),
-  id: mostly(fc.constantFrom("1", "2")),
-  timeout: mostly(anyCount()),
-  isRepeat: mostly(fc.boolean()),
-  after: mostly(fc.constantFrom("0.0", "1.1000", "9.9.9", "999999999999999.1")),
-  last: mostly(anyCount()),
-  credit: mostly(anyCount()),
-}, { requiredKeys: ["op", "n", "kind", "key", "value"] }).map((frame) => JSON.stringify(frame));
+const anyFrame = fc.record(
+  {
+    op: mostly(fc.constantFrom(...CALLS, ...SUBSCRIPTIONS, "send", "more", "end", "ping")),
+    n: mostly(fc.oneof(fc.nat(20), anyCount())),
+    kind: mostly(fc.constantFrom("room", "room", "answer", "tally", "closed")),
+    key: mostly(fc.constantFrom("@ada", "@bob")),
+    value: mostly(fc.record({
+      type: mostly(fc.constantFrom("say", "count", "whisper", "erase")),
+      text: mostly(fc.oneof(anyText(8), fc.constantFrom("crash", "reject"))),
+      user: fc.constant("bob"),
+    })),
+    id: mostly(fc.constantFrom("1", "2")),
+    timeout: mostly(anyCount()),
+    isRepeat: mostly(fc.boolean()),
+    after: mostly(fc.constantFrom("0.0", "1.1000", "9.9.9", "999999999999999.1")),
+    last: mostly(anyCount()),
+    credit: mostly(anyCount()),
+  },
+  { requiredKeys: ["op", "n", "kind", "key", "value"] },
+).map((frame) => JSON.stringify(frame));
 
 /** A frame with a piece cut out, and perhaps something else in its place. */
 const anyDamaged = fc.tuple(anyFrame, fc.nat(), fc.nat(4), fc.constantFrom("", '"', "[", "}", "e999", '"__proto__":0,'))

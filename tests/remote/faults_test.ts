@@ -47,12 +47,10 @@ Deno.test("every MessageError keeps its class and outcome across the wire", () =
 Deno.test("a remote AskTimeoutError has no queued, started or busyMs values", () => {
   const arrived = travel(new AskTimeoutError({ ...about, timeoutMs: 5, started: true, queued: 7, busyMs: 1 }));
   assertInstanceOf(arrived, AskTimeoutError);
-  assertEquals([arrived.queued, arrived.started, arrived.busyMs, arrived.timeoutMs], [
-    undefined,
-    undefined,
-    undefined,
-    100,
-  ]);
+  assertEquals(
+    [arrived.queued, arrived.started, arrived.busyMs, arrived.timeoutMs],
+    [undefined, undefined, undefined, 100],
+  );
 });
 
 Deno.test("a remote failure's cause carries the class name and message of the thrown value", () => {

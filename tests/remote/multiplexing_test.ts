@@ -72,9 +72,7 @@ Deno.test("a client can call more routed actors than the limit on unknown names 
   }
   const client = await office.connect();
   const events = recordAll(client.events);
-  const held = client.remoteAddr("desk", DeskProtocol).send({ type: "wait", gate: "later" }, {
-    timeout: Infinity,
-  });
+  const held = client.remoteAddr("desk", DeskProtocol).send({ type: "wait", gate: "later" }, { timeout: Infinity });
   for (let n = 0; n < 5_000; n++) {
     assertEquals(await client.remoteAddr(`desk-${n}`, DeskProtocol).send({ type: "echo", text: `${n}` }), `${n}`);
   }

@@ -69,13 +69,16 @@ export class Source<T> {
   reason: unknown;
 
   constructor(chunk: (n: number) => T | Promise<T>, count?: number) {
-    this.stream = new ReadableStream<T>({
-      pull: async (to) => this.pulled !== count ? to.enqueue(await chunk(this.pulled++)) : to.close(),
-      cancel: (reason) => {
-        this.isCancelled = true;
-        this.reason = reason;
+    this.stream = new ReadableStream<T>(
+      {
+        pull: async (to) => this.pulled !== count ? to.enqueue(await chunk(this.pulled++)) : to.close(),
+        cancel: (reason) => {
+          this.isCancelled = true;
+          this.reason = reason;
+        },
       },
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
   }
 }
 

@@ -103,10 +103,10 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
     await service.printed("Connecting");
     await service.terminate();
     const { code, lines } = await service.ended();
-    assertEquals({ code, lines: lines.sort() }, {
-      code: 0,
-      lines: ["Connecting", "Disconnected", "The service did not start"],
-    });
+    assertEquals(
+      { code, lines: lines.sort() },
+      { code: 0, lines: ["Connecting", "Disconnected", "The service did not start"] },
+    );
   });
 
   await t.step("the service stops cleanly at SIGTERM although a client never finishes its request", async () => {

@@ -220,20 +220,23 @@ export class RandomTraffic {
   source(id: number, clock: Clock): ReadableStream<Chunk> {
     const transfer = this.#transfers[id]!;
     let index = 0;
-    const stream = new ReadableStream<Chunk>({
-      pull: async (controller) => {
-        await this.#hesitate(clock);
-        if (transfer.source === "released") return;
-        if (index < transfer.sizes.length) return controller.enqueue(chunkOf(transfer, index++));
-        if (transfer.ending === "idle") return;
-        transfer.source = "released";
-        if (transfer.ending === "close") controller.close();
-        else controller.error(new Rejection(`Source ${id} has failed`));
+    const stream = new ReadableStream<Chunk>(
+      {
+        pull: async (controller) => {
+          await this.#hesitate(clock);
+          if (transfer.source === "released") return;
+          if (index < transfer.sizes.length) return controller.enqueue(chunkOf(transfer, index++));
+          if (transfer.ending === "idle") return;
+          transfer.source = "released";
+          if (transfer.ending === "close") controller.close();
+          else controller.error(new Rejection(`Source ${id} has failed`));
+        },
+        cancel: () => {
+          transfer.source = "released";
+        },
       },
-      cancel: () => {
-        transfer.source = "released";
-      },
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
     transfer.source = "open";
     this.#sources.set(transfer, stream);
     return stream;

@@ -100,13 +100,18 @@ function rule(name: string, check: (file: SourceFile) => string[], bad: SourceFi
 
 const file = (path: string, text = ""): SourceFile => ({ path, text });
 
-rule("checkName()", checkName, [
-  file("src/mailBox.ts"),
-  file("src/mail-box.ts"),
-  file("src/_mailbox.ts"),
-  file("src/Internal/cell.ts"),
-  file("tests/a.test.ts"),
-], [file("mod.ts"), file("src/dead_letters.ts"), file("proto/gen/envelope.d.ts"), file(".ci/a.ts")]);
+rule(
+  "checkName()",
+  checkName,
+  [
+    file("src/mailBox.ts"),
+    file("src/mail-box.ts"),
+    file("src/_mailbox.ts"),
+    file("src/Internal/cell.ts"),
+    file("tests/a.test.ts"),
+  ],
+  [file("mod.ts"), file("src/dead_letters.ts"), file("proto/gen/envelope.d.ts"), file(".ci/a.ts")],
+);
 
 rule("checkEntry()", checkEntry, [
   file("mod.ts", `export * from "./src/actor/actor.ts";`),
@@ -132,20 +137,30 @@ rule("checkFirstDoc()", checkFirstDoc, [
   file("examples/a.ts", `export const a = 1;`),
 ]);
 
-rule("checkPutOff()", checkPutOff, [file("src/a.ts", "// TODO: later"), file("README.md", "FIXME(me): it")], [
-  file("src/a.ts", "// TODO(#12): use the new call\nconst todo = [];"),
-]);
+rule(
+  "checkPutOff()",
+  checkPutOff,
+  [file("src/a.ts", "// TODO: later"), file("README.md", "FIXME(me): it")],
+  [file("src/a.ts", "// TODO(#12): use the new call\nconst todo = [];")],
+);
 
-rule("checkSwitchedOff()", checkSwitchedOff, [
-  file("tests/a_test.ts", `Deno.test.ignore("a", () => {});`),
-  file("tests/a_test.ts", `Deno.test({ name: "a", only: true, fn() {} });`),
-], [file("tests/a_test.ts", `Deno.test({ name: "a", ignore: Deno.build.os === "windows", fn() {} });`)]);
+rule(
+  "checkSwitchedOff()",
+  checkSwitchedOff,
+  [
+    file("tests/a_test.ts", `Deno.test.ignore("a", () => {});`),
+    file("tests/a_test.ts", `Deno.test({ name: "a", only: true, fn() {} });`),
+  ],
+  [file("tests/a_test.ts", `Deno.test({ name: "a", ignore: Deno.build.os === "windows", fn() {} });`)],
+);
 
 const warning = "> [!WARNING]\n> Take care.\n\n";
-rule("checkWarnings()", checkWarnings, [file("a.md", warning.repeat(WARNINGS_MAX + 1))], [
-  file("a.md"),
-  file("a.md", `${warning.repeat(WARNINGS_MAX)}> [!NOTE]\n> A note is not a warning.`),
-]);
+rule(
+  "checkWarnings()",
+  checkWarnings,
+  [file("a.md", warning.repeat(WARNINGS_MAX + 1))],
+  [file("a.md"), file("a.md", `${warning.repeat(WARNINGS_MAX)}> [!NOTE]\n> A note is not a warning.`)],
+);
 
 const wide = "w ".repeat(LINE_CHARS_MAX / 2);
 rule("checkWidth()", checkWidth, [

@@ -128,10 +128,13 @@ export class News extends MethodActor {
 
   subscribe(): ReadableStream<string> {
     let reader: ReadableStreamDefaultController<string>;
-    return new ReadableStream<string>({
-      start: (controller) => void this.#readers.add(reader = controller),
-      cancel: () => void this.#readers.delete(reader),
-    }, { highWaterMark: 16 });
+    return new ReadableStream<string>(
+      {
+        start: (controller) => void this.#readers.add(reader = controller),
+        cancel: () => void this.#readers.delete(reader),
+      },
+      { highWaterMark: 16 },
+    );
   }
   publish({ headline }: { headline: string }): void {
     for (const reader of this.#readers) {

@@ -12,13 +12,16 @@ export interface Drained<T> {
 /** A stream of `chunks`, which then ends, or fails with `error`. */
 export function streamOf<T>(chunks: readonly T[], error?: Error): ReadableStream<T> {
   let index = 0;
-  return new ReadableStream<T>({
-    pull(controller): void {
-      if (index < chunks.length) controller.enqueue(chunks[index++]!);
-      else if (error === undefined) controller.close();
-      else controller.error(error);
+  return new ReadableStream<T>(
+    {
+      pull(controller): void {
+        if (index < chunks.length) controller.enqueue(chunks[index++]!);
+        else if (error === undefined) controller.close();
+        else controller.error(error);
+      },
     },
-  }, { highWaterMark: 0 });
+    { highWaterMark: 0 },
+  );
 }
 
 /** Reads a stream to its end or its error. */

@@ -46,12 +46,17 @@ export class ForwardedFeeds implements FeedReaders {
     checkStart(kind, start);
     let { after } = start;
     const subscription = new ReloadableSubscription(this.#routes, { kind, key, sink }, (feeds, ended) => {
-      return feeds.follow(kind, key, { ...start, after }, {
-        room: () => sink.room(),
-        events: (batch, version) => (after = batch.cursor, sink.events(batch, version)),
-        reset: (isTruncated) => (after = undefined, sink.reset(isTruncated)),
-        ended,
-      });
+      return feeds.follow(
+        kind,
+        key,
+        { ...start, after },
+        {
+          room: () => sink.room(),
+          events: (batch, version) => (after = batch.cursor, sink.events(batch, version)),
+          reset: (isTruncated) => (after = undefined, sink.reset(isTruncated)),
+          ended,
+        },
+      );
     });
     return { wake: () => subscription.current?.wake(), close: () => subscription.close() };
   }

@@ -182,8 +182,11 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
     const wait = (target: Generation): Promise<unknown> =>
       operate(target).catch((error) => {
         if (!target.isReplaced) throw error;
-        return this.#whenServed(kindOf(entityId), options, (next) =>
-          next === target ? Promise.reject(error) : wait(next));
+        return this.#whenServed(
+          kindOf(entityId),
+          options,
+          (next) => next === target ? Promise.reject(error) : wait(next),
+        );
       });
     return await this.#whenServed(kindOf(entityId), options, wait);
   }

@@ -82,28 +82,28 @@ export class PostgresCommitRecords implements CommitRecords {
     await this.#verifyAndLimit(tx, Math.min(Math.ceil(timeoutMs) + TRANSACTION_TIMEOUT_GRACE_MS, TIMEOUT_MAX_MS));
     const entityId = literal(rows.mark.stream);
     const mark = literal(rows.mark.id);
-    const added = await tx.write((isInside) =>
-      `written as (${INSERT_SQL} select ${entityId}, ${mark}, '${UNDECIDED}', '{}', ${TIMES_SQL}
+    const added = await tx.write((
+      isInside,
+    ) => `written as (${INSERT_SQL} select ${entityId}, ${mark}, '${UNDECIDED}', '{}', ${TIMES_SQL}
         where case when ${isInside} then pg_advisory_xact_lock(${
-        advisoryLockKeySql(entityId, mark)
-      })::text is not null end
-        on conflict do nothing returning 1)`
-    );
+          advisoryLockKeySql(entityId, mark)
+        })::text is not null end
+        on conflict do nothing returning 1)`);
     if (added === undefined) throw noTransactionError();
     if (added === 0) return undefined;
     return {
       // Use an upsert: an `update` would read the index, and so make serializable transactions conflict.
       write: async (outcome) =>
         undefined !==
-          await tx.write((isInside) =>
-            `marked as (${INSERT_SQL} select ${entityId}, ${mark}, '${DECIDED}', '{}', ${TIMES_SQL}
+        await tx.write((
+          isInside,
+        ) => `marked as (${INSERT_SQL} select ${entityId}, ${mark}, '${DECIDED}', '{}', ${TIMES_SQL}
             where ${isInside} and ${DURABLE_COMMIT_SQL} is not null
             on conflict (stream, id) do update set content = '${DECIDED}' returning 1),
           written as (${INSERT_SQL} select ${entityId}, ${literal(rows.outcome.id)}, '', ${
-              literal(outcome)
-            }, ${TIMES_SQL}
-            from marked returning 1)`
-          ),
+            literal(outcome)
+          }, ${TIMES_SQL}
+            from marked returning 1)`),
       fail: async () => void await Promise.try(() => tx.run(FAIL_SQL)).catch(ignore("It is meant to fail")),
     };
   }

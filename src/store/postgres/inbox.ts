@@ -33,8 +33,8 @@ const DELETE_IDEMPOTENCY_KEY_SQL =
 /** Returns a row if a request to start workflow $1 is in the inbox, or in the outbox of its forwarder's shard $2. */
 const PENDING_START_SQL = `select 1 where exists (select from cinema.inbox
     where verb = 'start' and ${startHashSql("kind || '/' || key")} = ${
-  startHashSql("$1::text")
-} and kind || '/' || key = $1)
+      startHashSql("$1::text")
+    } and kind || '/' || key = $1)
   or exists (select from cinema.tell where shard = $2 and target = $1 and starts_with(text, '{"type":"start"'))`;
 
 const COUNTS_SQL = "select kind, count(*) from cinema.inbox group by kind";

@@ -20,10 +20,10 @@ begin
   for routine in select oid, substring(prosrc from '"[^"]+"[.]') as named from pg_proc
     where pronamespace = (select relnamespace from pg_class where oid = 'cinema.store'::regclass)
       and proname in (${
-  [...REQUIRED_OBJECTS.function, PACKET_FUNCTION].map((name) => `'${name}'`).join(
-    ", ",
-  )
-})
+        [...REQUIRED_OBJECTS.function, PACKET_FUNCTION].map((name) => `'${name}'`).join(
+          ", ",
+        )
+      })
   loop
     if routine.named <> 'cinema.' then
       execute replace(pg_get_functiondef(routine.oid), routine.named, 'cinema.');

@@ -66,24 +66,27 @@ export function exportStream(
     await end();
   }
 
-  return new ReadableStream({
-    async start(controller) {
-      signal.throwIfAborted();
-      signal.addEventListener("abort", end);
-      onStart(ended.promise);
-      reader = thread.startOther();
-      try {
-        await reader.open({ path, isReader: true });
-      } catch (error) {
-        await end();
-        throw errorFor(error);
-      }
-      // The first chunk takes the snapshot, which must happen now, not when the consumer starts reading.
-      await pull(controller);
+  return new ReadableStream(
+    {
+      async start(controller) {
+        signal.throwIfAborted();
+        signal.addEventListener("abort", end);
+        onStart(ended.promise);
+        reader = thread.startOther();
+        try {
+          await reader.open({ path, isReader: true });
+        } catch (error) {
+          await end();
+          throw errorFor(error);
+        }
+        // The first chunk takes the snapshot, which must happen now, not when the consumer starts reading.
+        await pull(controller);
+      },
+      pull,
+      cancel: end,
     },
-    pull,
-    cancel: end,
-  }, { highWaterMark: 0 });
+    { highWaterMark: 0 },
+  );
 }
 
 /** Stages the lines of an export in the store's thread, and calls `commit` once all have arrived. */

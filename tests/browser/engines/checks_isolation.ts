@@ -15,10 +15,10 @@ export const ISOLATION_CHECKS: readonly EngineCheck[] = [
       await browser.goto(site.origin);
       const reaches = (url: string) =>
         browser.evaluate(`fetch("${url}", { mode: "no-cors" }).then(() => true, () => false)`);
-      assertEquals({
-        address: await reaches(site.origin),
-        name: await reaches(site.origin.replace("127.0.0.1", "localhost")),
-      }, { address: true, name: false });
+      assertEquals(
+        { address: await reaches(site.origin), name: await reaches(site.origin.replace("127.0.0.1", "localhost")) },
+        { address: true, name: false },
+      );
     },
   },
 ];

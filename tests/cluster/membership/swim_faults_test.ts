@@ -83,10 +83,10 @@ test("a node that restarts undetected with a lower uid regains its id", () => {
     const { self } = machines.nodes.get("b")!;
     assertGreater(self.uid, uid === 5 ? 100 : 4_999);
     for (const id of ["a", "c", "d"]) {
-      assertEquals([machines.viewOf(id), machines.nodes.get(id)!.member("b")?.uid], [
-        "a up, b up, c up, d up",
-        self.uid,
-      ]);
+      assertEquals(
+        [machines.viewOf(id), machines.nodes.get(id)!.member("b")?.uid],
+        ["a up, b up, c up, d up", self.uid],
+      );
     }
     assertEquals(machines.heard(/^b down/).sort(), ["a: b down", "c: b down", "d: b down"], "the old start is over");
   }

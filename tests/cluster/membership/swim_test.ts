@@ -9,12 +9,10 @@ test("Swim acks a ping addressed to it, and replies with its identity to a wrong
   const lone = Lone.with(["b"]);
   const kindOf = (id: string, uid: number) =>
     lone.hear(memberOf("b"), { ...PING, target: { id, uid } }).to("b:1")[0]?.body.kind;
-  assertEquals([kindOf("a", 100), kindOf("a", 0), kindOf("a", 99), kindOf("x", 100)], [
-    "ack",
-    "ack",
-    "gossip",
-    "gossip",
-  ]);
+  assertEquals(
+    [kindOf("a", 100), kindOf("a", 0), kindOf("a", 99), kindOf("x", 100)],
+    ["ack", "ack", "gossip", "gossip"],
+  );
   assertEquals(lone.hear(memberOf("b"), PING).ofKind("ack")[0]?.body.sequence, 9);
 });
 

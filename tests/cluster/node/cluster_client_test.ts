@@ -85,10 +85,10 @@ Deno.test("an unregistered name rejects an ask with NoActorError and makes a tel
   const nobody = cluster.at(a!, "nobody");
   const error = await assertRejects(() => nobody.send({ type: "echo", text: "" }), NoActorError);
   assertEquals([error.outcome, nobody.node], ["not-delivered", undefined]);
-  assertEquals([await nobody.doSend({ type: "note", n: 1 }), nobody.trySend({ type: "note", n: 2 })], [
-    "closed",
-    "closed",
-  ]);
+  assertEquals(
+    [await nobody.doSend({ type: "note", n: 1 }), nobody.trySend({ type: "note", n: 2 })],
+    ["closed", "closed"],
+  );
   await cluster.clock.settle();
   assertEquals<unknown>(cluster.eventsOf("a", "dead-letter").map(({ message }) => message), [{ type: "note", n: 1 }]);
 });

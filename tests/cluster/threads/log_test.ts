@@ -12,9 +12,9 @@ Deno.test("the main thread's logger gets the log records of worker threads, incl
   await using threads = await Threads.start(Clerks, { count: 1, data: {} });
   for (let i = 0; i < 3; i++) await assertRejects(() => ask(threads, "thread-1", "bug"));
   await threads.shutdown();
-  assertEquals(log.records.map(({ code, repeats }) => [code, repeats]), [["actor-failed", undefined], [
-    "actor-failed",
-    2,
-  ]]);
+  assertEquals(log.records.map(({ code, repeats }) => [code, repeats]), [
+    ["actor-failed", undefined],
+    ["actor-failed", 2],
+  ]);
   assertMatch((log.records[0]!.error as Error).stack!, /^RangeError: The clerk has a bug\n.*clerks\.ts/);
 });

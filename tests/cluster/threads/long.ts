@@ -50,10 +50,10 @@ for (const sharedMemory of [true, false]) {
       const [victim, other] = [`thread-${kills % 3 + 1}`, `thread-${(kills + 1) % 3 + 1}`];
       threads.terminate(victim);
       assertEquals([(await events.read()).value?.kind, (await events.read()).value?.kind], ["failed", "restarted"]);
-      assertEquals([await ask(threads, other, "call", victim), await ask(threads, victim, "call", other)], [
-        victim,
-        other,
-      ]);
+      assertEquals(
+        [await ask(threads, other, "call", victim), await ask(threads, victim, "call", other)],
+        [victim, other],
+      );
     }
     await Promise.all(callers);
   });

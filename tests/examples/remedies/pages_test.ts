@@ -47,8 +47,8 @@ test("pages move from a slow gateway to an idle one if authenticate() throws aft
     await site.run(site.api.close());
     return count;
   }
-  assertEquals({ patient: await connectedPages(60_000), impatient: await connectedPages(5_000) }, {
-    patient: 10,
-    impatient: 20,
-  });
+  assertEquals(
+    { patient: await connectedPages(60_000), impatient: await connectedPages(5_000) },
+    { patient: 10, impatient: 20 },
+  );
 });

@@ -186,12 +186,15 @@ async function check(): Promise<void> {
   const done = new Set(await Array.fromAsync(entities.list(workflow("job"), { status: "done" }), ({ key }) => key));
   const [accepted, refused] = [keysOf("accepted"), keysOf("not-delivered")];
   say(`${outcomes.length} jobs: ${accepted.length} accepted, ${refused.length} refused, ${done.size} done`);
-  assertEquals({
-    lost: accepted.filter((key) => !done.has(key)).length,
-    ranThoughRefused: refused.filter((key) => delivered.has(key)).length,
-    repeated: [...delivered].filter(([key, times]) => times > 1 && !mayRepeat.has(key)).length,
-    aborted: heard.get("aborted") ?? 0,
-  }, { lost: 0, ranThoughRefused: 0, repeated: 0, aborted: 0 });
+  assertEquals(
+    {
+      lost: accepted.filter((key) => !done.has(key)).length,
+      ranThoughRefused: refused.filter((key) => delivered.has(key)).length,
+      repeated: [...delivered].filter(([key, times]) => times > 1 && !mayRepeat.has(key)).length,
+      aborted: heard.get("aborted") ?? 0,
+    },
+    { lost: 0, ranThoughRefused: 0, repeated: 0, aborted: 0 },
+  );
   say(`No replica died with a heap of ${HEAP_MB} MB, and no step was aborted or delivered twice without need.`);
 }
 

@@ -47,9 +47,10 @@ export class Host implements AsyncDisposable {
     this.id = options.id;
     this.#options = options;
     this.fromPeers = new TcpProxy({ hostname: "127.0.0.1", port: this.#port });
-    this.toStore = new TcpProxy({ hostname: "127.0.0.1", port: Number(new URL(options.database).port) }, {
-      isNode: false,
-    });
+    this.toStore = new TcpProxy(
+      { hostname: "127.0.0.1", port: Number(new URL(options.database).port) },
+      { isNode: false },
+    );
   }
 
   /** Whether clients can send requests to it. Those to a stopped process wait in its input. */

@@ -90,8 +90,8 @@ Deno.test("old tells count once and in order through a move, a failover and a ki
   const ranks = await retried(() => ask(second.at(Ledgers, "main")).ranks({ count: TELLS }));
   const isOvertaken = (id: number): boolean => id % BACKLOG.each > 0 && ranks[id]![0]! < ranks[id - 1]![0]!;
   const ids = Array.from({ length: TELLS }, (_, id) => id);
-  assertEquals({ notOnce: ids.filter((id) => ranks[id]!.length !== 1), outOfOrder: ids.filter(isOvertaken) }, {
-    notOnce: [],
-    outOfOrder: [],
-  });
+  assertEquals(
+    { notOnce: ids.filter((id) => ranks[id]!.length !== 1), outOfOrder: ids.filter(isOvertaken) },
+    { notOnce: [], outOfOrder: [] },
+  );
 });

@@ -36,9 +36,12 @@ Deno.test("A store copied by pg_dump or from a template works, or open() explain
   };
 
   for (
-    const flags of [[], ["--schema=cinema", "--no-owner", "--no-acl"], ["--column-inserts"], [
-      "--no-unlogged-table-data",
-    ]]
+    const flags of [
+      [],
+      ["--schema=cinema", "--no-owner", "--no-acl"],
+      ["--column-inserts"],
+      ["--no-unlogged-table-data"],
+    ]
   ) {
     await t.step(`a SQL dump restores ${flags.join(" ")}`, async () => await assertSample(await restored(flags)));
   }
@@ -46,10 +49,11 @@ Deno.test("A store copied by pg_dump or from a template works, or open() explain
     await assertSample(await restored(["--clean", "--if-exists"], PostgresStore.script()));
   });
   for (
-    const [format, flag] of [["custom", "--single-transaction"], ["directory", "--jobs=2"], [
-      "tar",
-      "--no-owner",
-    ]] as const
+    const [format, flag] of [
+      ["custom", "--single-transaction"],
+      ["directory", "--jobs=2"],
+      ["tar", "--no-owner"],
+    ] as const
   ) {
     await t.step(`pg_restore restores a ${format} dump with ${flag}`, async () => {
       const url = await newDatabase(server);

@@ -125,10 +125,10 @@ Deno.test("When one of two servers is killed, the other's tenants see no failure
     assertMatch(await service.metricsOf("east"), /troubles_total\{event="store-silent"\} 0/);
   }
   const accounts = "select string_agg(stream, ' ' order by stream) from cinema.state where stream like 'account/%'";
-  assertEquals([await east.value(accounts), await west.value(accounts)], [
-    "account/ada account/cyd",
-    "account/bob account/dee",
-  ]);
+  assertEquals(
+    [await east.value(accounts), await west.value(accounts)],
+    ["account/ada account/cyd", "account/bob account/dee"],
+  );
   await Promise.all([first.stop(), second.stop()]);
 });
 

@@ -193,7 +193,7 @@ Deno.test("An upgrade waits until PostgreSQL has cancelled an autovacuum", { ign
   );
   await until(async () =>
     (await database.run(undefined, "select from pg_stat_activity where query like 'autovacuum:%cinema.run%'")).length >
-      0
+    0
   );
   assertEquals(await database.open("owner"), "");
 });

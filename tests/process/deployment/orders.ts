@@ -37,13 +37,16 @@ async function check(platform: Platform): Promise<void> {
   const lines = all.flatMap(({ program }) => program.lines).filter((line) => line.startsWith("booked "));
   const distinct = (column: number) => new Set(lines.map((line) => line.split(" ")[column])).size;
   const count = 4 * BATCH;
-  assertEquals({
-    exitCodes: results.map(({ code }) => code),
-    log: results.map(({ stderr }) => stderr).join(""),
-    bookings: lines.length,
-    orders: distinct(1),
-    stockNumbers: distinct(2),
-  }, { exitCodes: Array(6).fill(0), log: "", bookings: count, orders: count, stockNumbers: count });
+  assertEquals(
+    {
+      exitCodes: results.map(({ code }) => code),
+      log: results.map(({ stderr }) => stderr).join(""),
+      bookings: lines.length,
+      orders: distinct(1),
+      stockNumbers: distinct(2),
+    },
+    { exitCodes: Array(6).fill(0), log: "", bookings: count, orders: count, stockNumbers: count },
+  );
   if (platform.store === "no store") return;
   const { program } = await cluster.start("reader");
   await program.type("total");

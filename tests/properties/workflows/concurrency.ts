@@ -40,11 +40,12 @@ const PLANS = fc.record({
       concurrency: fc.constantFrom(1, 2),
       limit: fc.constantFrom(Infinity, Infinity, 2),
       groupLimit: fc.constantFrom(Infinity, Infinity, 1),
-      rate: fc.constantFrom(undefined, undefined, { count: 2, per: 1_000 }, {
-        count: 2,
-        per: 1_000,
-        countRetries: true,
-      }),
+      rate: fc.constantFrom(
+        undefined,
+        undefined,
+        { count: 2, per: 1_000 },
+        { count: 2, per: 1_000, countRetries: true },
+      ),
       groupRate: fc.constantFrom(undefined, undefined, { count: 1, per: 700 }),
     }),
   ),

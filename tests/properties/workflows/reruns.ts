@@ -95,10 +95,13 @@ export const RERUNS: Property = asyncProperty(
   SCRIPTS,
   async (script) => {
     const effects = new Map<string, Effect>();
-    await killEverywhere({
-      before: () => effects.clear(),
-      run: (entities) => play(script, entities, effects),
-      after: () => KEYS.forEach((key) => checkKey(script, key, [...effects.values()])),
-    }, { maxPoints: isLong ? Infinity : 3 });
+    await killEverywhere(
+      {
+        before: () => effects.clear(),
+        run: (entities) => play(script, entities, effects),
+        after: () => KEYS.forEach((key) => checkKey(script, key, [...effects.values()])),
+      },
+      { maxPoints: isLong ? Infinity : 3 },
+    );
   },
 );

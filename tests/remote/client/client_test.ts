@@ -333,10 +333,10 @@ Deno.test("remote asks that fail before being awaited do not crash the process, 
 Deno.test("reconnectDelayMs() grows with the earlier delays up to a cap, with jitter of up to half", () => {
   const delaysWith = (draw: number) =>
     [0, 50, 150, 3_150, 1e9].map((delayedMs) =>
-      reconnectDelayMs({ elapsedMs: delayedMs, delayedMs, outageTimeout: 0 }, {
-        next: () => draw,
-        bytes: () => new Uint8Array(0),
-      })
+      reconnectDelayMs(
+        { elapsedMs: delayedMs, delayedMs, outageTimeout: 0 },
+        { next: () => draw, bytes: () => new Uint8Array(0) },
+      )
     );
   assertEquals(delaysWith(1), [50, 100, 200, 3_200, 5_000]);
   assertEquals(delaysWith(0), [25, 50, 100, 1_600, 2_500]);

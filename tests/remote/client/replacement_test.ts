@@ -61,11 +61,10 @@ test("a client asks the replacement of its server while the old connection finis
   assertEquals(await sim.run(drain(stream)), { chunks: [...Array(20).keys()] });
   await sim.advance(1_000);
   await sim.run(ask(chat).note({ text: "after" }));
-  assertEquals({ notes, isConnected: client.isConnected, events: events.map(({ kind }) => kind) }, {
-    notes: ["during", "after"],
-    isConnected: true,
-    events: ["closing", "disconnected", "connected"],
-  });
+  assertEquals(
+    { notes, isConnected: client.isConnected, events: events.map(({ kind }) => kind) },
+    { notes: ["during", "after"], isConnected: true, events: ["closing", "disconnected", "connected"] },
+  );
 });
 
 test("a message to a replacement does not overtake an ask that the old server still handles", async () => {

@@ -99,10 +99,10 @@ test("the error of an ask does not name maxAsks if the ask was sent as the last 
   // This ask takes the free place as soon as the first one times out.
   const next = assertRejects(() => shelf.take(), AskTimeoutError);
   const [error] = await sim.run(Promise.all([timedOut, next]));
-  assertEquals({ outcome: error.outcome, namesLimit: error.message.includes("maxAsks") }, {
-    outcome: "unknown",
-    namesLimit: false,
-  });
+  assertEquals(
+    { outcome: error.outcome, namesLimit: error.message.includes("maxAsks") },
+    { outcome: "unknown", namesLimit: false },
+  );
 });
 
 test("the error of an ask does not name maxAsks if the ask has waited for room in a mailbox", async () => {

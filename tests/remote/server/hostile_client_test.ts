@@ -113,10 +113,11 @@ Deno.test("a message that cannot be decoded is refused with a fault, and the con
 Deno.test("an unknown actor and an unknown message type get distinct fault codes", async () => {
   await using office = await Office.open();
   using peer = await RawPeer.greet(office.port);
-  await peer.send(echo(1, "nobody"), { ...echo(2), messageType: "desk.Nonsense" }, {
-    ...echo(3),
-    messageType: "toString",
-  });
+  await peer.send(
+    echo(1, "nobody"),
+    { ...echo(2), messageType: "desk.Nonsense" },
+    { ...echo(3), messageType: "toString" },
+  );
   const codes = [await peer.receive(), await peer.receive(), await peer.receive()].map((answer) => answer?.fault?.code);
   assertEquals(codes, ["no-such-actor", "no-such-message", "no-such-message"]);
 });

@@ -52,14 +52,17 @@ test("a FrameWriter releases a raw payload with its last frame, and no other pay
     return isDirty(payload);
   }
   const reply = (payload: Uint8Array) => writer.appendReply(1, payload);
-  assertEquals({
-    reply: releases(reply),
-    chunk: releases((payload) => writer.appendPiece("value", 1, payload)),
-    partOfReply: releases((payload) => writer.append({ control: "part", payload })),
-    partOfChunk: releases((payload) => writer.appendPiece("part", 1, payload)),
-    notRaw: releases(reply, borrowOnes()),
-    kept: releases(reply, keepBytes(asRaw(borrowOnes()))),
-  }, { reply: true, chunk: true, partOfReply: false, partOfChunk: false, notRaw: false, kept: false });
+  assertEquals(
+    {
+      reply: releases(reply),
+      chunk: releases((payload) => writer.appendPiece("value", 1, payload)),
+      partOfReply: releases((payload) => writer.append({ control: "part", payload })),
+      partOfChunk: releases((payload) => writer.appendPiece("part", 1, payload)),
+      notRaw: releases(reply, borrowOnes()),
+      kept: releases(reply, keepBytes(asRaw(borrowOnes()))),
+    },
+    { reply: true, chunk: true, partOfReply: false, partOfChunk: false, notRaw: false, kept: false },
+  );
 });
 
 test("a RawWriter borrows its buffer, and releases one that it has outgrown", () => {

@@ -219,16 +219,14 @@ Deno.test({
     window.spendOnTell(1, "five", 5);
     assertEquals(window.unacknowledged, 4);
     window.grant({ accepted: 2, messages: 12, bytes: 1_002 });
-    assertEquals([window.unacknowledged, window.refuse(1), window.refuse(4), window.refuse(4)], [
-      3,
-      undefined,
-      "four",
-      undefined,
+    assertEquals(
+      [window.unacknowledged, window.refuse(1), window.refuse(4), window.refuse(4)],
+      [3, undefined, "four", undefined],
+    );
+    assertEquals(window.takeUnacknowledged(4), [
+      { item: "three", isWritten: true },
+      { item: "five", isWritten: false },
     ]);
-    assertEquals(window.takeUnacknowledged(4), [{ item: "three", isWritten: true }, {
-      item: "five",
-      isWritten: false,
-    }]);
     assertEquals([window.unacknowledged, window.takeUnacknowledged(9)], [0, []]);
   },
 });

@@ -141,10 +141,9 @@ Deno.test({
       "key",
       "epoch",
     ]);
-    assertEquals([isSame(bytes(8, 1), bytes(8, 1)), isSame(bytes(8, 1), bytes(7, 1)), isSame(bytes(8, 1), NONCE)], [
-      true,
-      false,
-      false,
-    ]);
+    assertEquals(
+      [isSame(bytes(8, 1), bytes(8, 1)), isSame(bytes(8, 1), bytes(7, 1)), isSame(bytes(8, 1), NONCE)],
+      [true, false, false],
+    );
   },
 });

@@ -36,11 +36,10 @@ Deno.test({
       heartbeat.heard();
       return heartbeat.beat({ isListening, isStuck: true });
     };
-    assertEquals([stuck(true), stuck(false), heartbeat.beat({ isListening: false, isStuck: false })], [
-      "quiet",
-      "pong",
-      "pong",
-    ]);
+    assertEquals(
+      [stuck(true), stuck(false), heartbeat.beat({ isListening: false, isStuck: false })],
+      ["quiet", "pong", "pong"],
+    );
     assertEquals([stuck(true), stuck(false), stuck(true)], ["quiet", "pong", "lost"]);
   },
 });

@@ -16,11 +16,13 @@ function all(
 
 test("probes detect a vanished host in a median of 7 s with the lan preset, or 11 s among 100 nodes", () => {
   for (
-    const [nodes, seeds, limitMs] of [[2, 40, 7_000], [3, 40, 7_000], [5, 40, 7_000], [10, 40, 7_000], [
-      100,
-      5,
-      11_000,
-    ]] as const
+    const [nodes, seeds, limitMs] of [
+      [2, 40, 7_000],
+      [3, 40, 7_000],
+      [5, 40, 7_000],
+      [10, 40, 7_000],
+      [100, 5, 11_000],
+    ] as const
   ) {
     const times = all("down", nodes, seeds, false);
     assertLessOrEqual(quantile(times, 0.5), limitMs, `${nodes} nodes, median`);

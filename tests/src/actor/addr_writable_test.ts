@@ -9,15 +9,18 @@ import { VirtualSystem } from "../../support/virtual.ts";
 /** A stream of `count` messages that notes how many were pulled. */
 function source(count: number): { readable: ReadableStream<Take>; pulled: () => number; isCancelled: () => boolean } {
   let [pulled, isCancelled] = [0, false];
-  const readable = new ReadableStream<Take>({
-    pull(controller) {
-      if (pulled === count) controller.close();
-      else controller.enqueue(take(pulled++));
+  const readable = new ReadableStream<Take>(
+    {
+      pull(controller) {
+        if (pulled === count) controller.close();
+        else controller.enqueue(take(pulled++));
+      },
+      cancel() {
+        isCancelled = true;
+      },
     },
-    cancel() {
-      isCancelled = true;
-    },
-  }, { highWaterMark: 0 });
+    { highWaterMark: 0 },
+  );
   return { readable, pulled: () => pulled, isCancelled: () => isCancelled };
 }
 
@@ -77,12 +80,15 @@ Deno.test("aborting Addr.writable() withdraws its waiting message and leaves the
     writes.push(watch(writer.write(take(n))));
     await clock.settle();
   }
-  assertEquals([addr.desiredSize, writes.map(({ ended }) => ended)], [-1, [
-    undefined,
-    undefined,
-    "pending",
-    "pending",
-  ]]);
+  assertEquals(
+    [addr.desiredSize, writes.map(({ ended }) => ended)],
+    [-1, [
+      undefined,
+      undefined,
+      "pending",
+      "pending",
+    ]],
+  );
   watch(writer.closed);
   await writer.abort("enough");
   assertEquals([addr.desiredSize, writes[3]?.ended], [0, "enough"]);

@@ -15,11 +15,15 @@ for (const ending of ["restarts", "stops"]) {
     const accept = listener.accept.bind(listener);
     const accepted = Promise.withResolvers<void>();
     listener.accept = () => accept().finally(accepted.resolve);
-    const server = await stage.spawn("server", {
-      started(ctx) {
-        if (ctx.restarts === 0) ctx.addStream(listener, { item: () => {} });
+    const server = await stage.spawn(
+      "server",
+      {
+        started(ctx) {
+          if (ctx.restarts === 0) ctx.addStream(listener, { item: () => {} });
+        },
       },
-    }, { strategy: ending === "restarts" ? SupervisorStrategy.restart(3, 10_000) : SupervisorStrategy.stop });
+      { strategy: ending === "restarts" ? SupervisorStrategy.restart(3, 10_000) : SupervisorStrategy.stop },
+    );
     server.doSend(act(() => accepted.promise.then(boom)));
     using client = await Deno.connect({ port: listener.addr.port });
     let isAnswered = false;

@@ -100,10 +100,14 @@ Deno.test("a child whose handler is aborted by a group restart restarts without 
   const events = recordEvents(stage.system);
   const strategy = SupervisorStrategy.restart(1, 1_000);
   const children: Context<Do>["children"][number][] = [];
-  const parent = await stage.spawn("p", {
-    started: (ctx) =>
-      void [0, 1].map((n) => children.push(ctx.spawnChild(() => new Scripted(), { name: `${n}`, strategy }))),
-  }, { children: "one-for-all" });
+  const parent = await stage.spawn(
+    "p",
+    {
+      started: (ctx) =>
+        void [0, 1].map((n) => children.push(ctx.spawnChild(() => new Scripted(), { name: `${n}`, strategy }))),
+    },
+    { children: "one-for-all" },
+  );
   const [failing, busy] = children as [typeof parent, typeof parent];
   busy.doSend(act((ctx) => untilAborted(ctx.signal)));
   await stage.clock.settle();
@@ -256,9 +260,11 @@ Deno.test("an aborted ctx.sleep() that is awaited later causes no unhandled reje
 Deno.test("ctx.restarts counts restarts from 0, in hooks and in handlers", async () => {
   await using stage = new Stage();
   const seen: number[] = [];
-  const addr = await stage.spawn("a", { started: (ctx) => void seen.push(ctx.restarts) }, {
-    strategy: SupervisorStrategy.restart(5, 1_000),
-  });
+  const addr = await stage.spawn(
+    "a",
+    { started: (ctx) => void seen.push(ctx.restarts) },
+    { strategy: SupervisorStrategy.restart(5, 1_000) },
+  );
   for (let n = 0; n < 3; n++) addr.doSend(act(() => Promise.reject(new Error("boom"))));
   await stage.clock.settle();
   assertEquals([seen, await addr.send(act((ctx) => ctx.restarts))], [[0, 1, 2, 3], 3]);

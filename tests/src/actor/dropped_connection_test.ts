@@ -25,11 +25,15 @@ async function dropItem(stage: Stage, { members = LISTENER, dispose, end }: Setu
     start: (controller) => void (source = controller),
     cancel: () => void cancels++,
   });
-  const addr = await stage.spawn("server", {
-    started(ctx) {
-      if (ctx.restarts === 0) ctx.addStream(Object.assign(stream, members), { item: () => {} });
+  const addr = await stage.spawn(
+    "server",
+    {
+      started(ctx) {
+        if (ctx.restarts === 0) ctx.addStream(Object.assign(stream, members), { item: () => {} });
+      },
     },
-  }, { strategy: SupervisorStrategy.restart(3, 10_000) });
+    { strategy: SupervisorStrategy.restart(3, 10_000) },
+  );
   const busy = Promise.withResolvers<void>();
   addr.doSend(act(() => busy.promise));
   await stage.clock.settle();

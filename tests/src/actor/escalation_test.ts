@@ -225,12 +225,16 @@ Deno.test("each level that an escalation passes is reported as failed, once", as
 Deno.test("a parent with the resume strategy survives an escalation during its started()", async () => {
   await using stage = new Stage();
   const gate = Promise.withResolvers<void>();
-  const parent = await stage.spawn("p", {
-    started: (ctx) => {
-      ctx.spawnChild(() => new Scripted({ started: boom }), { name: "c", strategy: escalate });
-      return gate.promise;
+  const parent = await stage.spawn(
+    "p",
+    {
+      started: (ctx) => {
+        ctx.spawnChild(() => new Scripted({ started: boom }), { name: "c", strategy: escalate });
+        return gate.promise;
+      },
     },
-  }, { strategy: resume });
+    { strategy: resume },
+  );
   await stage.clock.settle();
   gate.resolve();
   await stage.clock.settle();

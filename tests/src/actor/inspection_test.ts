@@ -44,15 +44,10 @@ Deno.test("Inspection shows queued messages, blocked senders and how long a hand
   for (let n = 0; n < 5; n++) addr.doSend(act(hang));
   await stage.clock.advance(1_500);
   const { status, queued, used, capacity, waiting, taken, busyMs } = only(stage);
-  assertEquals({ status, queued, used, capacity, waiting, taken, busyMs }, {
-    status: "busy",
-    queued: 3,
-    used: 12,
-    capacity: 10,
-    waiting: 1,
-    taken: 1,
-    busyMs: 1_500,
-  });
+  assertEquals(
+    { status, queued, used, capacity, waiting, taken, busyMs },
+    { status: "busy", queued: 3, used: 12, capacity: 10, waiting: 1, taken: 1, busyMs: 1_500 },
+  );
 });
 
 Deno.test("Inspection shows how an actor starts, is restarted after its back-off, and stops", async () => {

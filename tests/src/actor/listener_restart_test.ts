@@ -193,12 +193,10 @@ function failingStarts(starts: number[], errors: unknown[]): Script {
 
 const STARTS: Record<string, [errors: unknown[], starts: number[]]> = {
   "is repeated, uncounted, for AddrInUse in each restart": [[undefined, IN_USE, undefined, IN_USE], [0, 1, 1, 2, 2]],
-  "is repeated for EADDRINUSE as a cause": [[undefined, new Error("", { cause: { code: "EADDRINUSE" } })], [
-    0,
-    1,
-    1,
-    2,
-  ]],
+  "is repeated for EADDRINUSE as a cause": [
+    [undefined, new Error("", { cause: { code: "EADDRINUSE" } })],
+    [0, 1, 1, 2],
+  ],
   "is repeated only once while the port stays in use": [[undefined, ...Array(9).fill(IN_USE)], [0, 1, 1, 2, 3]],
   "is not repeated if the port was in use from the first start": [Array(9).fill(IN_USE), [0, 1, 2, 3]],
   "is not repeated for another error": [[undefined, null], [0, 1, 2, 3]],

@@ -100,11 +100,10 @@ for (const [call, drain] of Object.entries(DRAINS)) {
     }));
     root.trySend(act((ctx) => ctx.pipeToSelf(ctx.sleep(200), () => act(() => stage.log.push("piped")))));
     const ms = await durationOf(stage, drain(stage, root));
-    assertEquals({ ms, reply: await reply, log: stage.log }, {
-      ms: 200,
-      reply: "answered",
-      log: ["+root", "piped", "-root"],
-    });
+    assertEquals(
+      { ms, reply: await reply, log: stage.log },
+      { ms: 200, reply: "answered", log: ["+root", "piped", "-root"] },
+    );
   });
 
   test(`${call} reports the piped work that it has to abort`, async () => {
@@ -284,9 +283,10 @@ for (const [call, drain] of Object.entries(DRAINS)) {
   test(`${call} finishes the pipes of a stream that a long poll has kept running`, async () => {
     await using stage = new Stage();
     const items = { read: 0, saved: 0 };
-    const ticks = new ReadableStream({ pull: (out) => pause(stage, 70).then(() => out.enqueue(0)) }, {
-      highWaterMark: 0,
-    });
+    const ticks = new ReadableStream(
+      { pull: (out) => pause(stage, 70).then(() => out.enqueue(0)) },
+      { highWaterMark: 0 },
+    );
     const save = (ctx: Context<Do>) => {
       items.read++;
       ctx.pipeToSelf(pause(stage, 200), () => act(() => items.saved++));
@@ -552,11 +552,10 @@ test("stop({ drain: true }) refuses outside senders at once, also those that wai
   const waiting = addr.doSend(nothing);
   const stopped = stage.system.stop(addr, { drain: true });
   await assertRejects(() => addr.send(nothing), MailboxClosedError);
-  assertEquals({
-    isAlive: addr.isAlive,
-    waiting: await waiting,
-    fromActor: await other.send(act(() => addr.trySend(nothing))),
-  }, { isAlive: false, waiting: "closed", fromActor: "closed" });
+  assertEquals(
+    { isAlive: addr.isAlive, waiting: await waiting, fromActor: await other.send(act(() => addr.trySend(nothing))) },
+    { isAlive: false, waiting: "closed", fromActor: "closed" },
+  );
   await durationOf(stage, stopped);
   assertEquals(jobs.done, 2);
 });

@@ -19,17 +19,20 @@ class Source {
   readonly readable: ReadableStream<number>;
 
   constructor({ length = Infinity, cancel }: { length?: number; cancel?: () => unknown } = {}) {
-    this.readable = new ReadableStream<number>({
-      pull: (to) => {
-        if (this.pulled === length) to.close();
-        else to.enqueue(++this.pulled);
+    this.readable = new ReadableStream<number>(
+      {
+        pull: (to) => {
+          if (this.pulled === length) to.close();
+          else to.enqueue(++this.pulled);
+        },
+        cancel: (reason) => {
+          this.cancelled.push(reason);
+          return cancel?.() as void;
+        },
+        // Without a buffer of its own, so that a pull is a read.
       },
-      cancel: (reason) => {
-        this.cancelled.push(reason);
-        return cancel?.() as void;
-      },
-      // Without a buffer of its own, so that a pull is a read.
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
   }
 }
 

@@ -74,12 +74,13 @@ Deno.test("invalid CLI arguments exit with code 2 and suggest a fix", async () =
 
 Deno.test("CLI errors do not echo a secret passed in the wrong argument", async () => {
   const url = "postgres://shop:s3cr3t@localhost/shop";
-  const cases = [[url], ["list", url], ["list", "a", "--since", url], ["list", "--token=s3cr3t"], [
-    "start",
-    "a",
-    "b",
-    url,
-  ]];
+  const cases = [
+    [url],
+    ["list", url],
+    ["list", "a", "--since", url],
+    ["list", "--token=s3cr3t"],
+    ["start", "a", "b", url],
+  ];
   cases.push(["list", "--service", "http://me:s3cr3t@localhost"], ["list", "--db", `mysql${url.slice(8)}`]);
   cases.push(["http://localhost/?token=s3cr3t"], ["list", "--db", "host=a password=s3cr3t"], ["backup", url]);
   cases.push(["postgres://shop@server:s3cr3t@localhost/shop"]);

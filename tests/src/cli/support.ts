@@ -187,11 +187,10 @@ export async function assertReads(cinema: Cinema): Promise<void> {
   assertEquals(await keys("order"), [held, "3", "2", "1"]);
   assertEquals(await keys("order --status done,undone --status held"), [held, "3", "1"]);
   assertEquals(await keys("order --tag customer=ada --status running --since 1h"), ["2"]);
-  assertEquals([await keys("order --until 1h"), await keys("order --failing"), await keys("order --paused")], [
-    [],
-    [],
-    [],
-  ]);
+  assertEquals(
+    [await keys("order --until 1h"), await keys("order --failing"), await keys("order --paused")],
+    [[], [], []],
+  );
   assertEquals(await ok(cinema("list order --count --tag customer=ada")), "2\n");
   const first = await cinema("list order --limit 3");
   assertMatch(first.out, /^KEY +STATUS +STARTED +DURATION +DETAILS\n.*\n3 +undone +20\S+Z +\S+s +Out of stock\n/);

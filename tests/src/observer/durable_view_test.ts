@@ -106,26 +106,28 @@ Deno.test("observer shows running workflows with their steps, held ones first", 
   await clock.advance(1_000);
   const { workflows, workflowsOmitted, kinds, troubles: [trouble] } = await durableOf(page);
   const calm = { done: 1, error: null, tries: 0 };
-  assertEquals([workflows, workflowsOmitted], [[
-    {
-      id: "/order/breaks",
-      status: "held",
-      step: "reserve",
-      done: 1,
-      error: "its code has failed: A bug",
-      tries: 0,
-    },
-    { id: "/order/fails", status: "running", step: "charge", done: 1, error: "503", tries: 2 },
-    { ...calm, id: "/order/hangs", status: "running", step: "charge" },
-    { ...calm, id: "/order/refused", status: "undoing", step: "reserve", error: "No money" },
-    { ...calm, id: "/order/sleeps", status: "waiting", step: "sleep" },
-  ], 0]);
+  assertEquals(
+    [workflows, workflowsOmitted],
+    [[
+      {
+        id: "/order/breaks",
+        status: "held",
+        step: "reserve",
+        done: 1,
+        error: "its code has failed: A bug",
+        tries: 0,
+      },
+      { id: "/order/fails", status: "running", step: "charge", done: 1, error: "503", tries: 2 },
+      { ...calm, id: "/order/hangs", status: "running", step: "charge" },
+      { ...calm, id: "/order/refused", status: "undoing", step: "reserve", error: "No money" },
+      { ...calm, id: "/order/sleeps", status: "waiting", step: "sleep" },
+    ], 0],
+  );
   assertEquals([kinds[0]!.className, kinds[0]!.held], ["Workflow", 1]);
-  assertEquals([trouble!.kind, trouble!.about, trouble!.error], [
-    "held",
-    "/order/breaks",
-    "its code has failed: A bug",
-  ]);
+  assertEquals(
+    [trouble!.kind, trouble!.about, trouble!.error],
+    ["held", "/order/breaks", "its code has failed: A bug"],
+  );
   await clock.advance(86_400_000);
   assertEquals((await durableOf(page)).workflows.map(({ id }) => id).includes("/order/sleeps"), false);
 });

@@ -16,11 +16,10 @@ test("errorText() returns a placeholder for a value that cannot be converted to 
     },
   };
   const none = "(the thrown value cannot be shown)";
-  assertEquals([errorText(hostile), errorText(Object.create(null)), errorText({ toString: () => ({}) })], [
-    none,
-    none,
-    none,
-  ]);
+  assertEquals(
+    [errorText(hostile), errorText(Object.create(null)), errorText({ toString: () => ({}) })],
+    [none, none, none],
+  );
 });
 
 test("errorText() truncates only text beyond its limit", () => {

@@ -188,10 +188,12 @@ Deno.test("the observer refuses a repair without control, without the token, or 
 Deno.test("no observer route leaks stored data that is disabled or hidden", async () => {
   const hide = ["Password", /^(pin|vault)$/g];
   for (
-    const [options, isShown] of [[{}, false], [{ ...OPEN, data: false }, false], [{ ...OPEN, hide }, false], [
-      OPEN,
-      true,
-    ]] as const
+    const [options, isShown] of [
+      [{}, false],
+      [{ ...OPEN, data: false }, false],
+      [{ ...OPEN, hide }, false],
+      [OPEN, true],
+    ] as const
   ) {
     await using one = await shop(options);
     const { entities } = one;
@@ -267,11 +269,10 @@ Deno.test("the observer shows non-JSON values with their types, paginates them a
       types,
     );
   }
-  assertEquals([state.value.items[0], events[0].event.value.item, pending[0].message.value.item], [
-    value,
-    value,
-    value,
-  ]);
+  assertEquals(
+    [state.value.items[0], events[0].event.value.item, pending[0].message.value.item],
+    [value, value, value],
+  );
   for (const route of [order, cart]) assertFalse((await one.ask(route)).text.includes(SECRET));
   for (const route of [`${order}&value=input&path=[`, `${cart}&value=state&path=["items",0,`]) {
     assertEquals((await one.read(`${route}"users",0,1]&offset=2`)).value, ["Infinity"]);
@@ -404,10 +405,11 @@ Deno.test("a bulk skip counts as failed if the step name or isUndo does not matc
   await one.start("fails", "1", "2");
   const skip = { action: "skip", kind: "order", filter: { isFailing: true }, count: 2 };
   for (
-    const [fields, failed] of [[{ step: "chrage", result: 1 }, 2], [{ step: "charge", isUndo: true }, 2], [
-      { step: "charge", isVoid: true },
-      0,
-    ]] as const
+    const [fields, failed] of [
+      [{ step: "chrage", result: 1 }, 2],
+      [{ step: "charge", isUndo: true }, 2],
+      [{ step: "charge", isVoid: true }, 0],
+    ] as const
   ) {
     assertEquals((await one.post({ ...skip, ...fields })).body.failed, failed);
   }

@@ -242,11 +242,10 @@ rule(
     for (const [at, timer] of due.entries()) {
       assertEquals((await engine.dueTimers(10.5, timer)).length, names.length - 1 - at);
     }
-    assertEquals([await engine.nextTimerAt(9), await engine.nextTimerAt(10), await engine.nextTimerAt(30)], [
-      10,
-      30,
-      undefined,
-    ]);
+    assertEquals(
+      [await engine.nextTimerAt(9), await engine.nextTimerAt(10), await engine.nextTimerAt(30)],
+      [10, 30, undefined],
+    );
   },
 );
 

@@ -287,10 +287,10 @@ heavyTest("telemetry truncates long types, ids and class names, and bounds the n
     }
   }
   const { attributes } = otel.spans[0]!;
-  assertEquals([`${attributes["cinema.actor.id"]}`.slice(0, 2), `${attributes["cinema.actor.id"]}`.slice(-2)], [
-    "…[",
-    "-1",
-  ]);
+  assertEquals(
+    [`${attributes["cinema.actor.id"]}`.slice(0, 2), `${attributes["cinema.actor.id"]}`.slice(-2)],
+    ["…[", "-1"],
+  );
   assertEquals(`${attributes["cinema.message.type"]}`.slice(0, 3), "0-x");
   for (const metric of Object.keys(otel.units)) {
     const keys = Object.keys(otel.metric(metric));

@@ -29,8 +29,8 @@ for (const [name, body] of Object.entries(HANDLERS)) {
 function programWith(body: string): string {
   return `
     import { DurableMethodActor, Entities, entity, MemoryStore } from "${
-    import.meta.resolve("@cinema/cinema/durable")
-  }";
+      import.meta.resolve("@cinema/cinema/durable")
+    }";
     import { ActorSystem } from "${import.meta.resolve("@cinema/cinema")}";
     const listOf = (length) => Object.assign(Array(length).fill(1), { total: 7 });
     class Pager extends DurableMethodActor { page() { ${body} } }

@@ -116,10 +116,10 @@ Deno.test("the 65th open call and the 129th subscription are refused, and open c
   caller.write(...times(65, (n) => send(n, { type: "count" })));
   reader.write(...times(129, (n) => follow(n)));
   await site.clock.settle();
-  assertEquals([...caller.frames, ...reader.frames].map(({ n, error }) => [n, error?.outcome]), [[64, "refused"], [
-    128,
-    "refused",
-  ]]);
+  assertEquals([...caller.frames, ...reader.frames].map(({ n, error }) => [n, error?.outcome]), [
+    [64, "refused"],
+    [128, "refused"],
+  ]);
   caller.close();
   assertEquals([await new Wire(site.api).status, (await site.http("GET", "room/r")).status], [503, 503]);
   allow(true);

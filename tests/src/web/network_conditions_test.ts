@@ -174,11 +174,14 @@ for (const [transport, connect] of Object.entries(TRANSPORTS)) {
       await site.clock.advance(5_000);
 
       for (const { connection: { page }, items, outcomes } of writers) {
-        assertEquals({
-          lines: items.map(({ event }) => event?.text),
-          failures: (await Promise.all(outcomes)).filter((outcome) => outcome !== "ok"),
-          status: page.statuses.at(-1),
-        }, { lines: outcomes.map((_, n) => `${n}`), failures: [...failures], status: "connected" });
+        assertEquals(
+          {
+            lines: items.map(({ event }) => event?.text),
+            failures: (await Promise.all(outcomes)).filter((outcome) => outcome !== "ok"),
+            status: page.statuses.at(-1),
+          },
+          { lines: outcomes.map((_, n) => `${n}`), failures: [...failures], status: "connected" },
+        );
         page.close();
       }
       await site.run(site.api.close());

@@ -37,10 +37,10 @@ Deno.test("a page follows a workflow's progress and status from any node, if the
   await site.clock.advance(1_000);
   await site.run(refund.start());
   await site.clock.advance(500);
-  assertEquals([seen[0], seen.at(-1)], [
-    { kind: "none", isWaiting: false },
-    { kind: "running", isWaiting: true, shown: { due: new Date(5) } },
-  ]);
+  assertEquals(
+    [seen[0], seen.at(-1)],
+    [{ kind: "none", isWaiting: false }, { kind: "running", isWaiting: true, shown: { due: new Date(5) } }],
+  );
   await site.run(refund.send({ type: "approve" }));
   await site.clock.advance(5_000);
   const onServer = site.entities.at(Refunds, "1");

@@ -94,21 +94,24 @@ Deno.test({
   async fn() {
     const Letters = workflow<string, string, Message & { type: "answer" }>("letter");
     let end: string;
-    await killEverywhere({
-      before: () => service = new Service(),
-      run: async (entities) => {
-        entities.host(Letters, async (_, { step, sleep, receive }) => {
-          await sleep(3_600_000);
-          await step("letter", (ctx) => service.call("letter", ctx));
-          const answer = await receive("answer", { timeout: 86_400_000 });
-          await sleep(1);
-          return await step("reminder", (ctx) => service.call(answer === undefined ? "reminder" : "thanks", ctx));
-        });
-        await entities.at(Letters, "a").start("Dear Ada");
-        end = await entities.at(Letters, "a").result();
+    await killEverywhere(
+      {
+        before: () => service = new Service(),
+        run: async (entities) => {
+          entities.host(Letters, async (_, { step, sleep, receive }) => {
+            await sleep(3_600_000);
+            await step("letter", (ctx) => service.call("letter", ctx));
+            const answer = await receive("answer", { timeout: 86_400_000 });
+            await sleep(1);
+            return await step("reminder", (ctx) => service.call(answer === undefined ? "reminder" : "thanks", ctx));
+          });
+          await entities.at(Letters, "a").start("Dear Ada");
+          end = await entities.at(Letters, "a").result();
+        },
+        after: () => assertEquals([end, service.left], ["reminder receipt", ["letter", "reminder"]]),
       },
-      after: () => assertEquals([end, service.left], ["reminder receipt", ["letter", "reminder"]]),
-    }, { kills: 2 });
+      { kills: 2 },
+    );
   },
 });
 
@@ -119,24 +122,27 @@ Deno.test({
     const Trips = workflow<string, string[]>("trip");
     const places = ["flight", "hotel", "car"];
     for (const refuses of [[], ["hotel"], ["flight", "car"]]) {
-      await killEverywhere({
-        before: () => service = new Service(refuses),
-        run: async (entities) => {
-          entities.host(
-            Trips,
-            (_, { step }) =>
-              Promise.all(
-                places.map((place) =>
-                  step(place, (ctx) => service.call(place, ctx), { undo: (_, ctx) => service.call(`-${place}`, ctx) })
+      await killEverywhere(
+        {
+          before: () => service = new Service(refuses),
+          run: async (entities) => {
+            entities.host(
+              Trips,
+              (_, { step }) =>
+                Promise.all(
+                  places.map((place) =>
+                    step(place, (ctx) => service.call(place, ctx), { undo: (_, ctx) => service.call(`-${place}`, ctx) })
+                  ),
                 ),
-              ),
-          );
-          const trip = entities.at(Trips, "a");
-          await trip.start("Lisbon");
-          await trip.result().catch((error) => error);
+            );
+            const trip = entities.at(Trips, "a");
+            await trip.start("Lisbon");
+            await trip.result().catch((error) => error);
+          },
+          after: () => assertEquals(service.left, refuses.length === 0 ? places.toSorted() : []),
         },
-        after: () => assertEquals(service.left, refuses.length === 0 ? places.toSorted() : []),
-      }, { kills: 2 });
+        { kills: 2 },
+      );
     }
   },
 });

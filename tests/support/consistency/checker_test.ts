@@ -36,10 +36,10 @@ Deno.test("the checker finds changes that are lost, doubled or denied, and reads
 Deno.test("the checker finds money that has left one account and not reached the other", () => {
   const account = { kind: "account", key: "a" } as const;
   const message = { type: "transfer", id: 1, amount: 5, to: "b" } as const;
-  const problems = check([{ ...add("unknown"), ...account, message }], [
-    { ...account, contents: { value: 95, log: [1] } },
-    { ...account, key: "b", contents: { value: 100, log: [] } },
-  ]);
+  const problems = check(
+    [{ ...add("unknown"), ...account, message }],
+    [{ ...account, contents: { value: 95, log: [1] } }, { ...account, key: "b", contents: { value: 100, log: [] } }],
+  );
   assertEquals(problems, ["transfer 1 was only debited", "the accounts have 195, and had 200"]);
 });
 
@@ -51,9 +51,10 @@ Deno.test("the checker finds a tell that has overtaken another", () => {
     message: { type: "transfer", id, amount: 5, to: "a" } as const,
   }));
   const problems = (log: number[]) => [...checkTellOrder(history, [{ ...account, contents: { value: 100, log } }])];
-  assertEquals([problems([1, 2, -1, -2]), problems([1, 2, -2, -1])], [[], [
-    "transfer 2 was credited before the earlier 1",
-  ]]);
+  assertEquals(
+    [problems([1, 2, -1, -2]), problems([1, 2, -2, -1])],
+    [[], ["transfer 2 was credited before the earlier 1"]],
+  );
 });
 
 Deno.test("the checker finds events that a projection has missed, invented, swapped or cannot tell apart", () => {

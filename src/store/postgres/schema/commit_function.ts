@@ -187,14 +187,14 @@ function upsertRunsSql(list: "runs" | "tagged"): string {
 /** SQL that detaches deleted or cleared collections, and writes items. A collection is created with its first item. */
 const PUT_COLLECTIONS = `if deleted_stream is not null then
         update cinema.collection set stream = null where ctid = any (array(select found.ctid from ${
-  writableRowsSql("deleted")
-},
+          writableRowsSql("deleted")
+        },
           lateral (select ctid from cinema.collection where stream = r.stream order by name offset 0) as found));
       end if;
       if cleared_stream is not null then
         update cinema.collection set stream = null where ctid = any (array(select found.ctid from ${
-  writableRowsSql("cleared")
-},
+          writableRowsSql("cleared")
+        },
           lateral (select ctid from cinema.collection where stream = r.stream and name = r.name offset 0) as found));
       end if;
       if changed_stream is not null then
@@ -222,8 +222,9 @@ const PUT_COLLECTIONS = `if deleted_stream is not null then
             if one.items_after < one.items_to then
               -- Only a row that is new has no xmax.
               with written as (insert into cinema.item select this, * from unnest(${
-  ["items_key", "items_version", "texts"].map((column) => `${column}[one.items_after + 1:one.items_to]`).join(", ")
-})
+                ["items_key", "items_version", "texts"].map((column) => `${column}[one.items_after + 1:one.items_to]`)
+                  .join(", ")
+              })
                 on conflict (collection, key) do update set version = excluded.version, text = excluded.text
                 returning xmax = 0 as is_new)
               select count(*) into growth from written where is_new;

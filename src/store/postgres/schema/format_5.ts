@@ -60,8 +60,8 @@ begin
   end if;
   if ${utf16LengthSql("key")} > 1000 then
     raise exception 'Cannot use a key of % characters: the limit is 1000', ${
-    utf16LengthSql("key")
-  } ${INVALID_PARAMETER_SQL};
+      utf16LengthSql("key")
+    } ${INVALID_PARAMETER_SQL};
   end if;
   if octet_length(kind || key) > 2500 then
     raise exception 'Cannot use a kind and a key of % bytes together: the limit is 2500', octet_length(kind || key)
@@ -73,8 +73,8 @@ begin
   end if;
   if octet_length(value) > 1048576 and ${utf16LengthSql("value")} > 1048576 then
     raise exception 'Cannot store a value of % characters: the limit is 1048576', ${
-    utf16LengthSql("value")
-  } ${INVALID_PARAMETER_SQL};
+      utf16LengthSql("value")
+    } ${INVALID_PARAMETER_SQL};
   end if;
   perform ltrim(value, '$~')::json;
   if answer_id is not null then

@@ -83,14 +83,14 @@ const READS_2 = {
       union all (select ${jsonArraySql(`'"timer"', to_json(name), due_at, version, tries`)}, text, false
         from cinema.timer where stream = r.stream order by name)
       union all (${
-      pageSql(
-        `'"event"', ${EVENT_COLUMNS}`,
-        `cinema.event where stream = r.stream and seq > coalesce((select seq from cinema.snapshot
+        pageSql(
+          `'"event"', ${EVENT_COLUMNS}`,
+          `cinema.event where stream = r.stream and seq > coalesce((select seq from cinema.snapshot
           where stream = r.stream), (select seq from cinema.state where stream = r.stream), 0)`,
-        "seq",
-        "text, true",
-      )
-    })`,
+          "seq",
+          "text, true",
+        )
+      })`,
     paged: "q.is_event",
   },
   events: {
@@ -244,8 +244,8 @@ function lengthLimitedPageSql({ request, query, paged }: ReadDefinition): string
         select ${aggregateRowsSql("content")} into fields, content from jsonb_to_record(again) as r(${request}),
         lateral (select *, ${precedingSizeSql("length", paged)} as characters_before
           from (select *, ${
-    precedingSizeSql("octet_length", paged)
-  } as bytes_before from (${query}) as q(fields, content)) as q
+            precedingSizeSql("octet_length", paged)
+          } as bytes_before from (${query}) as q(fields, content)) as q
           where bytes_before < ${PAGE_BYTES}) as q
         where characters_before < ${PAGE_LENGTH};
       end if;`;

@@ -55,17 +55,21 @@ export class Clients {
   }
 
   host(entities: Entities, run: Run): void {
-    hostActors(entities, {
-      nonce: () => this.#replicas.tick(),
-      work: () => run.sleep(run.dice.chance(0.01) ? 400 : run.dice.pick([0, 2, 15])),
-      failOnce: (id) => {
-        if (this.#failed.has(id)) return;
-        this.#failed.add(id);
-        throw new Error("Flaky");
+    hostActors(
+      entities,
+      {
+        nonce: () => this.#replicas.tick(),
+        work: () => run.sleep(run.dice.chance(0.01) ? 400 : run.dice.pick([0, 2, 15])),
+        failOnce: (id) => {
+          if (this.#failed.has(id)) return;
+          this.#failed.add(id);
+          throw new Error("Flaky");
+        },
+        sink: (id) => this.sunk.add(id),
+        project: (key, ids) => this.projected.push({ key, ids }),
       },
-      sink: (id) => this.sunk.add(id),
-      project: (key, ids) => this.projected.push({ key, ids }),
-    }, { idleTimeout: this.#replicas.setup.idleTimeout, release: run.release });
+      { idleTimeout: this.#replicas.setup.idleTimeout, release: run.release },
+    );
     for (const method of ["host", "hostInMemory", "project"]) this.#replicas.history.called(`Entities.${method}`);
   }
 

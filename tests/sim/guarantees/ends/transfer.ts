@@ -23,22 +23,25 @@ export class Transfer extends Order<StreamPlan> {
     // A source may fill the same buffer again for each chunk.
     const buffer = Buffer.alloc(bytes);
     let index = 0;
-    const stream: Chunks = new ReadableStream({
-      pull: async (controller) => {
-        if (sourceMs > 0) await run.sleep(sourceMs);
-        if (this.#openSource === undefined) return;
-        if (index < chunks) {
-          return controller.enqueue(isBinary ? buffer.fill(`${index++} `) : paddingOf(index++, bytes));
-        }
-        this.#openSource = undefined;
-        if (fails) controller.error(new Rejection("The source has failed"));
-        else controller.close();
+    const stream: Chunks = new ReadableStream(
+      {
+        pull: async (controller) => {
+          if (sourceMs > 0) await run.sleep(sourceMs);
+          if (this.#openSource === undefined) return;
+          if (index < chunks) {
+            return controller.enqueue(isBinary ? buffer.fill(`${index++} `) : paddingOf(index++, bytes));
+          }
+          this.#openSource = undefined;
+          if (fails) controller.error(new Rejection("The source has failed"));
+          else controller.close();
+        },
+        cancel: (reason) => {
+          this.#openSource = undefined;
+          this.note(`is cancelled at its source: ${reason}`);
+        },
       },
-      cancel: (reason) => {
-        this.#openSource = undefined;
-        this.note(`is cancelled at its source: ${reason}`);
-      },
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
     this.#openSource = { run, stream };
     this.note(`has its source on ${run.name}`);
     return stream;

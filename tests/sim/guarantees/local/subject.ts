@@ -114,14 +114,17 @@ export class Subject extends MethodActor {
     const { openStreams } = this.#instance;
     const token = {};
     let count = 0;
-    return new ReadableStream<number>({
-      pull: async (controller) => {
-        openStreams.add(token);
-        await (count < 3 ? this.#scene.sleep(gapMs) : never());
-        if (openStreams.has(token)) controller.enqueue(count++);
+    return new ReadableStream<number>(
+      {
+        pull: async (controller) => {
+          openStreams.add(token);
+          await (count < 3 ? this.#scene.sleep(gapMs) : never());
+          if (openStreams.has(token)) controller.enqueue(count++);
+        },
+        cancel: () => void openStreams.delete(token),
       },
-      cancel: () => void openStreams.delete(token),
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
   }
 
   /** A generator of one item, which then awaits `end`. */

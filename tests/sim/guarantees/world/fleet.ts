@@ -175,10 +175,14 @@ export class Fleet {
     return this.sim.start(host, (process) => {
       const count = this.runs.filter((run) => run.host === host).length + 1;
       const surroundings = { setup: this.setup, history: this.history, workload: this.#workload };
-      const run = new Run(process, { count, release: this.release }, {
-        ...surroundings,
-        store: this.setup.entities === "alone" ? this.#unsharedStore ??= new AuditedStore() : this.storeServer.store,
-      });
+      const run = new Run(
+        process,
+        { count, release: this.release },
+        {
+          ...surroundings,
+          store: this.setup.entities === "alone" ? this.#unsharedStore ??= new AuditedStore() : this.storeServer.store,
+        },
+      );
       const trouble = this.trouble("start", [host], Infinity);
       const endTrouble = () => trouble.to = Math.min(trouble.to, this.sim.now);
       this.runs.push(run);

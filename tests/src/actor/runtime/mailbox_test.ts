@@ -179,12 +179,10 @@ test("Mailbox.clear() returns what was queued, in order, and leaves nothing", as
   await takeOne(mailbox);
   mailbox.accept(letter(4));
   assertEquals((await clear(mailbox)).map(numberOf), [2, 3, 4]);
-  assertEquals([mailbox.queued, mailbox.desiredSize, await takeOne(mailbox), await clear(mailbox)], [
-    0,
-    10,
-    undefined,
-    [],
-  ]);
+  assertEquals(
+    [mailbox.queued, mailbox.desiredSize, await takeOne(mailbox), await clear(mailbox)],
+    [0, 10, undefined, []],
+  );
 });
 
 test("Mailbox.ready resolves as soon as there is capacity", async () => {

@@ -340,15 +340,18 @@ test("return() is repeated after a late chunk only for an iterator that answers 
     await leaveDuringRead(host, () => ({ [key]: () => iterator }) as never);
     return count;
   }
-  assertEquals({
-    cursor: await countReturns(() => ({ done: true })),
-    finished: await countReturns(() => ({ done: true }), { done: true }),
-    synchronous: await countReturns(() => ({ done: true }), { key: Symbol.iterator }),
-    promise: await countReturns(() => Promise.resolve({ done: true })),
-    withValue: await countReturns(() => ({ done: true, value: undefined })),
-    nothing: await countReturns(() => {}),
-    throwing: await countReturns(() => fail("Cannot close")),
-  }, { cursor: 2, finished: 1, synchronous: 1, promise: 1, withValue: 1, nothing: 1, throwing: 1 });
+  assertEquals(
+    {
+      cursor: await countReturns(() => ({ done: true })),
+      finished: await countReturns(() => ({ done: true }), { done: true }),
+      synchronous: await countReturns(() => ({ done: true }), { key: Symbol.iterator }),
+      promise: await countReturns(() => Promise.resolve({ done: true })),
+      withValue: await countReturns(() => ({ done: true, value: undefined })),
+      nothing: await countReturns(() => {}),
+      throwing: await countReturns(() => fail("Cannot close")),
+    },
+    { cursor: 2, finished: 1, synchronous: 1, promise: 1, withValue: 1, nothing: 1, throwing: 1 },
+  );
 });
 
 test("an error event that the abort of a reply stream causes is no uncaught exception", async () => {

@@ -34,10 +34,10 @@ for (const [name, strategy] of Object.entries({ restarts: escalateAfter(3), resu
     await stage.after(0);
     for (let n = 0; n < 2; n++) await assertRejects(() => stage.at("db").send(act(fail)));
     await stage.after(10);
-    assertEquals({ logged: log.records.map(({ subject, error }) => ({ subject, error })), reported: stage.reported }, {
-      logged: [{ subject: "/parent/db", error: FAILURE }],
-      reported: [],
-    });
+    assertEquals(
+      { logged: log.records.map(({ subject, error }) => ({ subject, error })), reported: stage.reported },
+      { logged: [{ subject: "/parent/db", error: FAILURE }], reported: [] },
+    );
   });
 }
 

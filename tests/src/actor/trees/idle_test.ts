@@ -12,11 +12,10 @@ test("whenIdle() before a drain lets a child finish handlers of over 5 s", async
   let sent = 0;
   for (let n = 0; n < 2; n++) stage.tell("mailer", (ctx) => ctx.sleep(6_000).then(() => sent++));
   const { ms } = await stage.settle(whenIdle(stage.system).then(() => stage.system.shutdown({ drain: true })));
-  assertEquals({ sent, log: await stage.after(0), reported: stage.reported }, {
-    sent: 2,
-    log: "mailer- parent-",
-    reported: [],
-  });
+  assertEquals(
+    { sent, log: await stage.after(0), reported: stage.reported },
+    { sent: 2, log: "mailer- parent-", reported: [] },
+  );
   assertLess(ms, 12_100);
 });
 

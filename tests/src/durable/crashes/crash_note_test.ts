@@ -109,10 +109,10 @@ Deno.test("the stored notes of a projection and an index build postpone both, an
     projectSizes(entities, (sizes) => projected.push(...sizes));
     await clock.advance(1_000);
     const suspects = log.records.map(({ subject }) => subject).sort();
-    assertEquals({ projected, suspects }, {
-      projected: [],
-      suspects: ['index build of "upload"', 'projection "sizes"'],
-    });
+    assertEquals(
+      { projected, suspects },
+      { projected: [], suspects: ['index build of "upload"', 'projection "sizes"'] },
+    );
     await clock.advance(3_000);
     assertEquals(projected, [7]);
   }));

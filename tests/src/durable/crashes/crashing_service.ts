@@ -194,10 +194,12 @@ export class CrashingService extends Simulation implements Disposable {
       if (place === "code after a race") await Promise.race([step("poll", () => work(20_000)), sleep(100)]);
       else if (place === "code after a failed step") {
         await step("probe", () => Promise.reject(new Error("Not found")), { tries: 1 }).catch(() => "It is optional");
-      } else {await step("fetch", async () => {
+      } else {
+        await step("fetch", async () => {
           await work(100);
           if (place === "step") parse(key);
-        });}
+        });
+      }
       if (place === "code after a sleep") await sleep(100);
       if (place !== "step") parse(key);
       return key;

@@ -70,10 +70,13 @@ Deno.test("follow() with `last` starts at the latest events, and ignores `last` 
   await using app = await open();
   const { entities, clock } = app;
   await say(entities, "a", ...numbers(1, 300));
-  const options = [{ last: 0 }, { last: 2 }, { last: 999 }, { last: 1, after: "298.1000" }, {
-    last: 1,
-    after: "298.7",
-  }];
+  const options = [
+    { last: 0 },
+    { last: 2 },
+    { last: 999 },
+    { last: 1, after: "298.1000" },
+    { last: 1, after: "298.7" },
+  ];
   const tabs = options.map((options) => new Tab(entities, "a", options));
   await clock.settle();
   await say(entities, "a", "301");
@@ -88,12 +91,12 @@ Deno.test("caught-up followers share each event batch, and the first batch has a
   await say(entities, "a", "1");
   const follow = (key: string) => {
     const batches: EventBatch[] = [];
-    feeds.follow(Rooms, key, { last: 0 }, {
-      room: () => 256,
-      events: (batch) => batches.push(batch),
-      reset() {},
-      ended() {},
-    });
+    feeds.follow(
+      Rooms,
+      key,
+      { last: 0 },
+      { room: () => 256, events: (batch) => batches.push(batch), reset() {}, ended() {} },
+    );
     return batches;
   };
   const [one, two, empty] = [follow("a"), follow("a"), follow("empty")];

@@ -18,10 +18,12 @@ Deno.test("a stored index answers without a build, and its entries can be replac
     await deploy(store, async (entities) => {
       const read = (index: string) =>
         Array.fromAsync(entities.list(Carts, { index, timeout: 0 }), ({ fields }) => Object.values(fields));
-      assertEquals(await read("byCustomer"), [[null, null], ["ada", new Date(-1)], ["ada", new Date(5)], [
-        "é\0😀",
-        null,
-      ]]);
+      assertEquals(await read("byCustomer"), [
+        [null, null],
+        ["ada", new Date(-1)],
+        ["ada", new Date(5)],
+        ["é\0😀", null],
+      ]);
       assertEquals(await read("byCents"), [[false, -1.5], [false, 0], [false, Infinity], [true, 0]]);
       store.failsRead = () => false;
       await set(entities, "early", { at: new Date(9) });

@@ -123,11 +123,10 @@ for (const hasHandover of [true, false]) {
       fleet.sim.partition(["old"], ["store"]);
       const next = await fleet.start("next", options);
       await fleet.sim.advance(15_000);
-      assertEquals({
-        items: await fleet.read(next),
-        overlaps: fleet.overlaps,
-        isLogged: fleet.logged("state-lost") !== "",
-      }, { items: [hasHandover ? "x" : ""], overlaps: [], isLogged: !hasHandover });
+      assertEquals(
+        { items: await fleet.read(next), overlaps: fleet.overlaps, isLogged: fleet.logged("state-lost") !== "" },
+        { items: [hasHandover ? "x" : ""], overlaps: [], isLogged: !hasHandover },
+      );
     },
   );
 }
@@ -147,11 +146,14 @@ Deno.test("actors whose keys have run elsewhere are discarded without stopped, a
   await nodes.clock.advance(3_000);
   const ticks = b.activity.ticks;
   await nodes.clock.advance(1_000);
-  assertEquals({
-    ticks: b.activity.ticks,
-    stops: b.activity.stops,
-    isLogged: log.records.some(({ code }) => code === "state-lost"),
-  }, { ticks, stops: 0, isLogged: true });
+  assertEquals(
+    {
+      ticks: b.activity.ticks,
+      stops: b.activity.stops,
+      isLogged: log.records.some(({ code }) => code === "state-lost"),
+    },
+    { ticks, stops: 0, isLogged: true },
+  );
 });
 
 Deno.test("close() in an outage stops the suspended actors of the only node with their hooks", async () => {

@@ -208,10 +208,10 @@ Deno.test("an owner that some nodes do not reach keeps its shards, and their ask
   const refused = results.filter((result) => result.status === "rejected");
   assert(refused.length > 50 && refused.length < 150, `${refused.length} of ${keys.length}`);
   for (const { reason } of refused) {
-    assertEquals([reason.outcome, `${reason.cause}`], [
-      "not-delivered",
-      "Error: The actor is on the node b, which this node cannot reach",
-    ]);
+    assertEquals(
+      [reason.outcome, `${reason.cause}`],
+      ["not-delivered", "Error: The actor is on the node b, which this node cannot reach"],
+    );
   }
   nodes.network.cut("a", "b", false);
   for (const [at, key] of keys.entries()) {

@@ -23,7 +23,8 @@ Deno.test("stored presence keeps the order of tabs and the deletion of a room, a
     assert(!(await new Response(store.export()).text()).includes("attendance"));
     await store.import(await olderExport());
     await tell(["joe", "eve", "bob", "ada"]);
-    assertEquals([spy.news(), await Array.fromAsync(entities.keys(Tables))], [["ada,bob,eve", "ada,bob,eve,joe"], [
-      "t",
-    ]]);
+    assertEquals(
+      [spy.news(), await Array.fromAsync(entities.keys(Tables))],
+      [["ada,bob,eve", "ada,bob,eve,joe"], ["t"]],
+    );
   }));

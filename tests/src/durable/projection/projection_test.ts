@@ -306,11 +306,10 @@ test("retireProjection() stops a running projection, and one with the same name 
     await entities.at(Kept, "ada").send(add(1));
     for (const expected of [1, 2]) {
       await entities.project("totals", Kept, Balance, (all) => count += all.length).caughtUp();
-      assertEquals([await entities.retireProjection("totals"), await entities.projections(), count], [
-        true,
-        [],
-        expected,
-      ]);
+      assertEquals(
+        [await entities.retireProjection("totals"), await entities.projections(), count],
+        [true, [], expected],
+      );
     }
   });
 });

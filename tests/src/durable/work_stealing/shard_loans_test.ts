@@ -209,10 +209,10 @@ Deno.test("a retry that died with its worker is still counted as a restart after
   sim.crash("c");
   await sim.finish([suspect], 40_000);
   const events = await sharedStoreOf(sim.store).shard("job", shardOf(suspect, SHARDS)).eventsAfter(`job/${suspect}`, 0);
-  assertEquals([sim.hostsOf(suspect), events.some(({ text }) => text.includes('"restarts":1'))], [
-    ["c", "c", "b"],
-    true,
-  ]);
+  assertEquals(
+    [sim.hostsOf(suspect), events.some(({ text }) => text.includes('"restarts":1'))],
+    [["c", "c", "b"], true],
+  );
 });
 
 Deno.test("a shard handover on close, unlike a loan, ends a job's short backoff", async () => {

@@ -51,13 +51,14 @@ Deno.test("closing lets a step finish and call actors, and frees the file", () =
     const { entities, counter } = await load(path, "one");
     const [started, closing] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const Jobs = workflow<void, string>("job");
-    entities.host(Jobs, (_, { step }) =>
-      step("slow", () => (started.resolve(), closing.promise.then(() => counter.add()))));
+    entities.host(
+      Jobs,
+      (_, { step }) => step("slow", () => (started.resolve(), closing.promise.then(() => counter.add()))),
+    );
     await entities.at(Jobs, "a").start();
     await started.promise;
     const refused = await assertRejects(
-      () =>
-        SqliteStore.open(path),
+      () => SqliteStore.open(path),
       StoreError,
       "already open, in this very process",
     );

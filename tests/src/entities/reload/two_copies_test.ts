@@ -125,7 +125,8 @@ for (const isProduction of [false, true]) {
     isProduction,
     async (path, warnings) => {
       const [one, two] = [await load(first, path), await load(second, path)];
-      await using _one = one.entities, _two = two.entities;
+      await using _one = one.entities;
+      await using _two = two.entities;
       for (const [index, { entities, wallet, Money, TooPoor, Plain, Pays }] of [one, two].entries()) {
         assertEquals(Money.centsOf(await wallet.add({ amount: new Money(1) })), index + 1);
         for (const [as, expected] of [["TooPoor", [true, false]], ["Plain", [false, true]]] as const) {
@@ -182,7 +183,8 @@ test(
     const two = await load(second, path);
     const calls = Promise.all([two.wallet.add({ amount: new two.Money(1) }), two.projection.caughtUp()]);
     hosting.resolve();
-    await using _one = (await loading).entities, _two = two.entities;
+    await using _one = (await loading).entities;
+    await using _two = two.entities;
     await calls;
     assertEquals(warnings, []);
 

@@ -107,13 +107,10 @@ Deno.test("by default, an in-memory actor is replaced once it has lost a child o
     }
     starts.push(Object.fromEntries(begun));
   }
-  assertEquals(starts, [{ child: 2, stream: 2, end: 2, notice: 2, item: 1 }, {
-    child: 1,
-    stream: 1,
-    end: 1,
-    notice: 1,
-    item: 1,
-  }]);
+  assertEquals(starts, [
+    { child: 2, stream: 2, end: 2, notice: 2, item: 1 },
+    { child: 1, stream: 1, end: 1, notice: 1, item: 1 },
+  ]);
 });
 
 /** An actor that fails at a negative number. */

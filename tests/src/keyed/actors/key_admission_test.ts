@@ -50,13 +50,16 @@ test("garbage may fill more of a heap in which a collection has left much live d
       return admission.admits();
     }).at(-1);
   };
-  assertEquals({
-    garbage: admitsAfter([84, 60, 91]),
-    beyondGarbage: admitsAfter([84, 60, 93]),
-    beyondMaximum: admitsAfter([99, 78, 94]),
-    flood: admitsAfter([84, 70, 86]),
-    afterLessLiveData: admitsAfter([84, 60, 91, 20, 86]),
-  }, { garbage: true, beyondGarbage: false, beyondMaximum: false, flood: false, afterLessLiveData: false });
+  assertEquals(
+    {
+      garbage: admitsAfter([84, 60, 91]),
+      beyondGarbage: admitsAfter([84, 60, 93]),
+      beyondMaximum: admitsAfter([99, 78, 94]),
+      flood: admitsAfter([84, 70, 86]),
+      afterLessLiveData: admitsAfter([84, 60, 91, 20, 86]),
+    },
+    { garbage: true, beyondGarbage: false, beyondMaximum: false, flood: false, afterLessLiveData: false },
+  );
 });
 
 test("once most actors have ended, a full heap admits more keys than those, and may grow again", () => {

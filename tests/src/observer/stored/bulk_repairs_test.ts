@@ -171,10 +171,9 @@ Deno.test("a cancel spares the orders that have begun an irreversible step, and 
   const { body } = await post({ action: "cancel", kind: "shipment", filter: { status: "running" }, count: 2 });
   const single = await post({ action: "cancel", kind: "shipment", key: "sent" });
   await sim.advance(1_000);
-  assertEquals({ changed: body.changed, status: single.status, refunded }, {
-    changed: 1,
-    status: 409,
-    refunded: ["paid"],
-  });
+  assertEquals(
+    { changed: body.changed, status: single.status, refunded },
+    { changed: 1, status: 409, refunded: ["paid"] },
+  );
   assertMatch(single.text, /its irreversible step \\"ship\\" has begun/);
 });

@@ -51,14 +51,17 @@ Deno.test("an export that fails, stalls or outlives the observer is aborted, and
     export() {
       let lines = 0;
       open++;
-      return new ReadableStream({
-        pull(controller) {
-          if (lines++ < failsAt) return controller.enqueue(new TextEncoder().encode("{}\n"));
-          open--;
-          controller.error(new Error("The disk is gone"));
+      return new ReadableStream(
+        {
+          pull(controller) {
+            if (lines++ < failsAt) return controller.enqueue(new TextEncoder().encode("{}\n"));
+            open--;
+            controller.error(new Error("The disk is gone"));
+          },
+          cancel: () => void open--,
         },
-        cancel: () => void open--,
-      }, { highWaterMark: 0 });
+        { highWaterMark: 0 },
+      );
     },
   });
   const refused = await ask("export.jsonl");

@@ -82,10 +82,10 @@ Deno.test("the result of a bulk repair speaks of its preview, although as many o
       for (const key of newcomers) problems.set(`${key} charge`, "No boxes");
     }, fields);
     assertObjectMatch(result, { total: 10, changed: 7, unchanged: 3, failed: 0 });
-    assertEquals({ spared: result.spared, hint: result.hint }, {
-      spared: [{ reason: MOVED_ON, count: 3, keys }],
-      hint,
-    });
+    assertEquals(
+      { spared: result.spared, hint: result.hint },
+      { spared: [{ reason: MOVED_ON, count: 3, keys }], hint },
+    );
     const { workflows } = await read("workflows.json?kind=order&status=running&isPaused=false");
     assertEquals(workflows.map(({ key }: { key: string }) => key).sort(), newcomers);
   }

@@ -43,12 +43,15 @@ testBoth("on three hosts, a lookup takes one request, and a listing of 100 keys 
     await fleet.sim.run(call);
     return requests;
   };
-  assertEquals({
-    known: await requestsOf(web.entities.locate(Lists, "7")),
-    unknown: await requestsOf(web.entities.locate(Lists, "mistyped")),
-    all: await requestsOf(Array.fromAsync(web.entities.running(Lists))),
-    limited: await requestsOf(Array.fromAsync(web.entities.running(Lists, { limit: 10 }))),
-  }, { known: 1, unknown: 1, all: hosts, limited: hosts });
+  assertEquals(
+    {
+      known: await requestsOf(web.entities.locate(Lists, "7")),
+      unknown: await requestsOf(web.entities.locate(Lists, "mistyped")),
+      all: await requestsOf(Array.fromAsync(web.entities.running(Lists))),
+      limited: await requestsOf(Array.fromAsync(web.entities.running(Lists, { limit: 10 }))),
+    },
+    { known: 1, unknown: 1, all: hosts, limited: hosts },
+  );
 });
 
 testWithoutStore("a listing of several pages scans the keys once", async (fleet) => {
@@ -79,10 +82,10 @@ testWithoutStore("a host forgets a listing after 30 s, or for 32 later ones, and
   assertEquals(await scansToFinish(slow), 1);
   const listings = [];
   for (let count = 0; count < 33; count++) listings.push(await begin());
-  assertEquals({ second: await scansToFinish(listings[1]!), first: await scansToFinish(listings[0]!) }, {
-    second: 0,
-    first: 1,
-  });
+  assertEquals(
+    { second: await scansToFinish(listings[1]!), first: await scansToFinish(listings[0]!) },
+    { second: 0, first: 1 },
+  );
 });
 
 testWithStore("1,000 concurrent lookups of unknown keys share one read of the store", async (fleet) => {

@@ -90,11 +90,13 @@ for (const event of ["failover", "failover and close", "failed commit and close"
         if (n === at) database.failOver(), store.failCommits(1);
         if (n === at + seed % 4 && event.endsWith("close")) done.push(old.close());
         if (random.next() < 0.5) log.trySend({ type: "append", n });
-        else {done.push(
+        else {
+          done.push(
             log.send({ type: "append", n }).catch((error) =>
               assert(error instanceof NotStoredError, `seed ${seed}: ${error}`)
             ),
-          );}
+          );
+        }
       }
       await nodes.run(Promise.all(done));
       store.failCommits(0);

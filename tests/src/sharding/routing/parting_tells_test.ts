@@ -201,11 +201,14 @@ Deno.test("a released tell that is lost is reported as a failed delivery, and no
     nodes.network.cut("a", "b", true);
     return result;
   });
-  assertEquals({
-    ...outcome,
-    failed: events.filter(({ kind }) => kind === "delivery-failed").length,
-    logged: log.records.filter(({ code }) => code === "tells-dropped").length,
-  }, { result: "sent", moved: 0, failed: 1, logged: 0 });
+  assertEquals(
+    {
+      ...outcome,
+      failed: events.filter(({ kind }) => kind === "delivery-failed").length,
+      logged: log.records.filter(({ code }) => code === "tells-dropped").length,
+    },
+    { result: "sent", moved: 0, failed: 1, logged: 0 },
+  );
 });
 
 /** Takes the time that its message says, and then tells the key of another kind. */

@@ -256,12 +256,15 @@ test("a resend fails once its result is forgotten, but is handled if its call ha
   const send = scripted();
   const count = FORGETTING_CALLS;
   for (const n of range(count)) await send("web", n + 1, 0);
-  assertEquals({
-    retained: await send("web", count - 10_000, 1),
-    forgotten: await send("web", 1, 1),
-    neverArrived: await send("web", count + 1, 1),
-    ofNewSender: await send("api", 1, 1),
-  }, { retained: count - 10_000, forgotten: "error", neverArrived: count + 1, ofNewSender: count + 2 });
+  assertEquals(
+    {
+      retained: await send("web", count - 10_000, 1),
+      forgotten: await send("web", 1, 1),
+      neverArrived: await send("web", count + 1, 1),
+      ofNewSender: await send("api", 1, 1),
+    },
+    { retained: count - 10_000, forgotten: "error", neverArrived: count + 1, ofNewSender: count + 2 },
+  );
 });
 
 test("a resend fails once its sender is forgotten, but a first attempt is handled", async () => {

@@ -72,10 +72,10 @@ Deno.test("SqliteStore.export() followed by import() reproduces the store", () =
     const [from, to] = [engineOf(one), engineOf(two)];
     for (const entityId of ["plain/a/b", "kept/ada", "kept/bob"]) {
       const [expected, found] = await Promise.all([from, to].map((engine) => engine.load(entityId)));
-      assertEquals({ ...found!, events: found!.events.map(({ seq }) => seq) }, {
-        ...expected!,
-        events: expected!.events.map(({ seq }) => seq),
-      });
+      assertEquals(
+        { ...found!, events: found!.events.map(({ seq }) => seq) },
+        { ...expected!, events: expected!.events.map(({ seq }) => seq) },
+      );
     }
     // A projection goes on behind the same event.
     const told = await to.history("kept", await to.cursor("sums"));
@@ -328,10 +328,10 @@ Deno.test("SqliteStore.compact({ onlyDeleted: false }) keeps states and unprojec
     assert(await events() < 1_000, `${await events()} events are left`);
     await store.compact({ onlyDeleted: false });
     await live(store, async (entities) => {
-      assertEquals([await entities.at(Kept, "ada").send(add(1)), await entities.at(Kept, "bob").send(add(1))], [
-        1_004,
-        1_001,
-      ]);
+      assertEquals(
+        [await entities.at(Kept, "ada").send(add(1)), await entities.at(Kept, "bob").send(add(1))],
+        [1_004, 1_001],
+      );
     });
     await store.close();
     const left = (await Deno.stat(path)).size;

@@ -157,8 +157,8 @@ Deno.test("retry() restarts a stream store whose token was refused, and leaves a
   store.retry();
   store.retry();
   await settle(site);
-  assertEquals([store.getSnapshot(), opened], [
-    { value: 2, status: "connected", error: undefined, isTruncated: false },
-    2,
-  ]);
+  assertEquals(
+    [store.getSnapshot(), opened],
+    [{ value: 2, status: "connected", error: undefined, isTruncated: false }, 2],
+  );
 });

@@ -62,10 +62,10 @@ test("versions, queues, tags and checkHistories take a declared workflow", async
   node.entities.host(June, options);
   await node.entities.at(June, "3").start("bob");
   await world.clock.advance(5_000);
-  assertEquals([await node.entities.at(June, "1").result(), await node.entities.at(June, "3").result()], [
-    "may",
-    "june",
-  ]);
+  assertEquals(
+    [await node.entities.at(June, "1").result(), await node.entities.at(June, "3").result()],
+    ["may", "june"],
+  );
 });
 
 test("host() throws if workflow code is missing, given twice, or given strict: false", async () => {

@@ -37,11 +37,10 @@ test("fork() keeps earlier and concurrent steps, and runs the newest code from t
     host(entities);
     const repairs = repairsOf(entities);
     await assertRejects(() => job.fork("b", { from: "shipp" }), Rejection, 'no step "shipp"');
-    assertEquals([await job.fork("b", { from: "ship" }), await job.fork("b"), await job.fork("a")], [
-      true,
-      false,
-      false,
-    ]);
+    assertEquals(
+      [await job.fork("b", { from: "ship" }), await job.fork("b"), await job.fork("a")],
+      [true, false, false],
+    );
     assertEquals(await at(entities, "b").result(), "new,1,label a,hi,mail a,ship");
     assertEquals([done, keys.size], [["mail a", "ship", "ship"], 3]);
     assertObjectMatch((await at(entities, "b").history())!, { forkOf: "a", version: "2" });

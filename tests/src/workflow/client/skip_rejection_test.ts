@@ -26,11 +26,10 @@ test("the code of a failing step or a call catches the operator's Rejection, and
       assertEquals(await job.skip(name, NO_PARCEL), true);
       await clock.advance(MINUTE);
       assertEquals(await job.skip(name, NO_PARCEL), false);
-      assertEquals({ result: await job.result(), history: await statuses(job), repairs }, {
-        result: { depot: 7 },
-        history: [`${name}: refused`],
-        repairs: [`skip a ${name} No parcel`],
-      });
+      assertEquals(
+        { result: await job.result(), history: await statuses(job), repairs },
+        { result: { depot: 7 }, history: [`${name}: refused`], repairs: [`skip a ${name} No parcel`] },
+      );
     });
   }
 });

@@ -141,11 +141,14 @@ test("skip() resolves a step whose result is too large, and an undo that is reje
   }, async (job, clock, entities) => {
     await job.start(1);
     await clock.advance(1_000);
-    assertEquals([...entities.held(Jobs)], [{
-      key: "a",
-      error: 'Cannot store the result of "load" of 2000002 characters: the limit is 1048576' +
-        ". Store the data elsewhere, and pass its id",
-    }]);
+    assertEquals(
+      [...entities.held(Jobs)],
+      [{
+        key: "a",
+        error: 'Cannot store the result of "load" of 2000002 characters: the limit is 1048576' +
+          ". Store the data elsewhere, and pass its id",
+      }],
+    );
     assertEquals([await job.skip("charge"), await job.skip("load", "a file")], [false, true]);
     await clock.advance(1_000);
     assertEquals(await job.status(), {

@@ -28,11 +28,14 @@ for (const [name, scene] of Object.entries(SCENES)) {
   test(name, async () => {
     await check(new MemoryStore({ forgets: false }), new ManualClock(), scene, name);
     let world: World;
-    await killEverywhere({
-      before: () => world = new Map(),
-      run: async (entities) => assertEquals(await play(entities, scene, world), scene.result),
-      after: () => assertEquals(effectsIn(world), scene.effects),
-    }, { maxPoints: isLong ? Infinity : shortened(4) });
+    await killEverywhere(
+      {
+        before: () => world = new Map(),
+        run: async (entities) => assertEquals(await play(entities, scene, world), scene.result),
+        after: () => assertEquals(effectsIn(world), scene.effects),
+      },
+      { maxPoints: isLong ? Infinity : shortened(4) },
+    );
   });
 }
 

@@ -57,10 +57,10 @@ test("the history names each branch, and shows the outcome of a losing branch's 
 
 test("race() waits for the running attempt of a losing branch, unless the step has abortOnCancel", async () => {
   for (
-    const [abortOnCancel, expected] of [[false, "undo 7 at 500, won at 500"], [
-      true,
-      "undo undefined at 10, won at 10",
-    ]] as const
+    const [abortOnCancel, expected] of [
+      [false, "undo 7 at 500, won at 500"],
+      [true, "undo undefined at 10, won at 10"],
+    ] as const
   ) {
     const [world, log] = [newWorld(), [] as string[]];
     const note = (text: string) => void log.push(`${text} at ${world.clock.now()}`);

@@ -120,13 +120,10 @@ test("a step's Rejection keeps its class, fields, detail and cause", async () =>
       const error = await assertRejects(() => job.result(), OutOfStock, "None");
       assertThrows(() => error.response, TypeError, "the class WeakMap");
       const { name, sku, detail, cause } = error;
-      assertEquals([name, sku, detail.left, detail.cause.message, `${cause}`], [
-        "OutOfStock",
-        "tea",
-        0,
-        "422",
-        "Error: 422",
-      ]);
+      assertEquals(
+        [name, sku, detail.left, detail.cause.message, `${cause}`],
+        ["OutOfStock", "tea", 0, "422", "Error: 422"],
+      );
     },
   );
 });

@@ -21,31 +21,34 @@ heavyTest(
   async () => {
     const Orders = workflow<number, number>("order");
     let seen = new Map<string, Set<string>>();
-    await killEverywhere({
-      before: () => seen = new Map(),
-      run: async (entities) => {
-        entities.host(Orders, async (round, { again, sleep, sleepUntil, step }) => {
-          const note = (name: string, value: string) =>
-            step(name, () => void seen.set(round + name, (seen.get(round + name) ?? new Set()).add(value)));
-          const [first, began] = [read(), Date.now()];
-          // No command follows this read.
-          const late = sleep(500).then(read);
-          await note("first", first);
-          await sleepUntil(Date.now() + 1_000 + Math.random() * 1_000);
-          await Promise.all([note("first", first), note("late", await late)]);
-          await note("late", await late);
-          return round === 0 ? await again(1) : Date.now() - began;
-        });
-        await entities.at(Orders, "1").start(0);
-        const ms = await entities.at(Orders, "1").result();
-        assert(ms >= 1_000 && ms < 10_000, `${ms} ms`);
+    await killEverywhere(
+      {
+        before: () => seen = new Map(),
+        run: async (entities) => {
+          entities.host(Orders, async (round, { again, sleep, sleepUntil, step }) => {
+            const note = (name: string, value: string) =>
+              step(name, () => void seen.set(round + name, (seen.get(round + name) ?? new Set()).add(value)));
+            const [first, began] = [read(), Date.now()];
+            // No command follows this read.
+            const late = sleep(500).then(read);
+            await note("first", first);
+            await sleepUntil(Date.now() + 1_000 + Math.random() * 1_000);
+            await Promise.all([note("first", first), note("late", await late)]);
+            await note("late", await late);
+            return round === 0 ? await again(1) : Date.now() - began;
+          });
+          await entities.at(Orders, "1").start(0);
+          const ms = await entities.at(Orders, "1").result();
+          assert(ms >= 1_000 && ms < 10_000, `${ms} ms`);
+        },
+        after: () => {
+          assertEquals([...seen.values()].map(({ size }) => size), [1, 1, 1, 1]);
+          const drawn = [...seen.values()].flatMap(([text]) => text!.split(" ").slice(1));
+          assertEquals(new Set(drawn).size, 16, "each moment and each round has values of its own");
+        },
       },
-      after: () => {
-        assertEquals([...seen.values()].map(({ size }) => size), [1, 1, 1, 1]);
-        const drawn = [...seen.values()].flatMap(([text]) => text!.split(" ").slice(1));
-        assertEquals(new Set(drawn).size, 16, "each moment and each round has values of its own");
-      },
-    }, { downtime: 700 });
+      { downtime: 700 },
+    );
   },
 );
 

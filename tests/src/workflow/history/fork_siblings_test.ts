@@ -158,8 +158,11 @@ test("a fork from a refused item of a map keeps the items that succeeded, and ru
       map(
         [100, 250, 100, 100, 100, 100],
         (ms, n) =>
-          step("pay", (ctx) =>
-            delay(clock, ms).then(() => world.pay(key, `${n}`)(ctx)), hasUndo && n === 3 ? { undo: () => {} } : {}),
+          step(
+            "pay",
+            (ctx) => delay(clock, ms).then(() => world.pay(key, `${n}`)(ctx)),
+            hasUndo && n === 3 ? { undo: () => {} } : {},
+          ),
         { concurrency: 2 },
       );
     const result = await forked(code, "map.1/pay", { clock, options: { strict: true } });

@@ -100,12 +100,15 @@ Deno.test("the next round, the next run, a child and a fork of a lenient run are
     await clock.advance(60_000);
     await entities.at(Delayed, "delayed").start(START);
     await clock.advance(60_000);
-    assertEquals({
-      round: await outcomeOf(Stories, "begins again later"),
-      run: await outcomeOf(Delayed, "delayed"),
-      child: await outcomeOf(Stories, "child"),
-      fork: await outcomeOf(Stories, "fork"),
-    }, { round: "held: a", run: "held: a, b, a", child: "held: a", fork: "held: a" });
+    assertEquals(
+      {
+        round: await outcomeOf(Stories, "begins again later"),
+        run: await outcomeOf(Delayed, "delayed"),
+        child: await outcomeOf(Stories, "child"),
+        fork: await outcomeOf(Stories, "fork"),
+      },
+      { round: "held: a", run: "held: a, b, a", child: "held: a", fork: "held: a" },
+    );
   }));
 
 Deno.test("a fork that copies the return of a lenient run continues the steps that followed it", () =>
@@ -119,11 +122,14 @@ Deno.test("stored runs with the flag beganStrict are strict in a kind without th
   withFixture("began_strict", async ({ entities, outcomeOf }) => {
     await entities.at(Stories, "gets its cancel later").cancel();
     await go(entities.at(Stories, "returns later, with steps left"));
-    assertEquals({
-      cancelled: await outcomeOf(Stories, "gets its cancel later"),
-      returned: await outcomeOf(Stories, "returns later, with steps left"),
-      repeated: await outcomeOf(Stories, "begins again later"),
-    }, { cancelled: "undone: no steps", returned: "held: a", repeated: "held: a" });
+    assertEquals(
+      {
+        cancelled: await outcomeOf(Stories, "gets its cancel later"),
+        returned: await outcomeOf(Stories, "returns later, with steps left"),
+        repeated: await outcomeOf(Stories, "begins again later"),
+      },
+      { cancelled: "undone: no steps", returned: "held: a", repeated: "held: a" },
+    );
   }));
 
 Deno.test("a stored run whose result waits for an unawaited step refuses messages, until it is held", () =>

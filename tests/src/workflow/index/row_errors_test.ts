@@ -15,11 +15,10 @@ function listed(text: string, tags: readonly string[]) {
 test("a row pairs its errors with its steps", () => {
   const row = listed("Down\u2029Declined\u2028Down", ["irreversible", 'step "charge"', 'step "undo reserve"']);
   const { error, otherErrors, stepErrors, isIrreversible } = row;
-  assertEquals({ error, otherErrors, isIrreversible }, {
-    error: "Down",
-    otherErrors: ["Declined"],
-    isIrreversible: true,
-  });
+  assertEquals(
+    { error, otherErrors, isIrreversible },
+    { error: "Down", otherErrors: ["Declined"], isIrreversible: true },
+  );
   assertEquals(stepErrors, [
     { step: "charge", error: "Down" },
     { step: "charge", error: "Declined" },
@@ -44,11 +43,10 @@ test("holds for identical calls have one cause, whichever actor got the calls", 
 
 test("a row without steps keeps its errors, and keeps its cause from being split by step", () => {
   const { error, otherErrors, stepErrors } = listed("Down\u2028again\u2029Declined", []);
-  assertEquals({ error, otherErrors, stepErrors }, {
-    error: "Down\u2028again",
-    otherErrors: ["Declined"],
-    stepErrors: undefined,
-  });
+  assertEquals(
+    { error, otherErrors, stepErrors },
+    { error: "Down\u2028again", otherErrors: ["Declined"], stepErrors: undefined },
+  );
   const failing = { source: "failing", kind: "order", error: "Down" } as const;
   const groups = groupsOf([{ ...failing, key: "new", step: "charge" }, { ...failing, key: "old" }]);
   assertEquals(groups.map(({ name, count }) => ({ name, count })), [{ name: undefined, count: 2 }]);

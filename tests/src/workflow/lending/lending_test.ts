@@ -249,8 +249,8 @@ Deno.test("a lent job refuses a cancel in an irreversible step, and keeps the ea
   await sim.advance(2_000);
   const isCancelled = await sim.run(job.cancel());
   await sim.advance(10_000);
-  assertEquals({ isCancelled, ends: ends() }, {
-    isCancelled: false,
-    ends: ["charge done", "ship done", "notify done"],
-  });
+  assertEquals(
+    { isCancelled, ends: ends() },
+    { isCancelled: false, ends: ["charge done", "ship done", "notify done"] },
+  );
 });

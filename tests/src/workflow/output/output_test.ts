@@ -258,11 +258,10 @@ Deno.test("a duplicate output write, or one from a superseded attempt, changes n
   const id = (await output.send({ type: "identify" }))!;
   const write = (number: number, from: number, chunk: string) =>
     output.send({ type: "write", token: { id, number }, step: "ask", from, chunks: [chunk] });
-  assertEquals([await write(1, 0, "o"), await write(2, 1, "e"), await write(2, 9, "?")], [
-    "superseded",
-    "stored",
-    "lost",
-  ]);
+  assertEquals(
+    [await write(1, 0, "o"), await write(2, 1, "e"), await write(2, 9, "?")],
+    ["superseded", "stored", "lost"],
+  );
   await app.clock.advance(1_000);
   assertEquals([await write(2, 3, "late"), page.texts], ["superseded", { ask: "new" }]);
 });
@@ -316,11 +315,10 @@ Deno.test("workflow output survives a restart and is deleted a day after the end
   assertEquals(await Array.fromAsync(third.entities.keys({ name: "cinema.output" })), []);
   const [late, resumed] = [new Page(third.entities, "a"), new Page(third.entities, "a", half)];
   await clock.settle();
-  assertEquals([late.types, resumed.types.slice(half.items.length), resumed.end], [
-    ["ended"],
-    ["reset", "ended"],
-    "abcdefghijkl",
-  ]);
+  assertEquals(
+    [late.types, resumed.types.slice(half.items.length), resumed.end],
+    [["ended"], ["reset", "ended"], "abcdefghijkl"],
+  );
 });
 
 Deno.test("deleting a workflow deletes its output, and a new one with its key shows only its own", async () => {

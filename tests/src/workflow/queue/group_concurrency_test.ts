@@ -61,10 +61,10 @@ test("limitQueue() overrides groupConcurrency for all groups and for one, also a
     await clock.advance(MINUTE);
     assertEquals({ paid: meter.peak("paid"), free: meter.peak("free") }, { paid: 6, free: 2 });
     const { groupConcurrency, groups } = await entities.queue(Jobs, { group: "paid" });
-    assertEquals({ groupConcurrency, ofPaid: groups[0]!.overrides }, {
-      groupConcurrency: 2,
-      ofPaid: { groupConcurrency: Infinity },
-    });
+    assertEquals(
+      { groupConcurrency, ofPaid: groups[0]!.overrides },
+      { groupConcurrency: 2, ofPaid: { groupConcurrency: Infinity } },
+    );
     await entities.limitQueue(Jobs, { groupConcurrency: null });
     assertEquals((await entities.queue(Jobs)).groupConcurrency, 1);
   });

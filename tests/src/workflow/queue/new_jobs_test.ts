@@ -103,12 +103,10 @@ for (const hasUsedKey of [false, true]) {
         at(entities, "cancelled").cancel(),
         at(entities, "seen").status(),
       ]);
-      assertEquals([await starts, second, isCancelled, kind], [
-        [!hasUsedKey, true, true, true],
-        false,
-        true,
-        "running",
-      ]);
+      assertEquals(
+        [await starts, second, isCancelled, kind],
+        [[!hasUsedKey, true, true, true], false, true, "running"],
+      );
       assertEquals(await world.drain(entities), ["first", ...hasUsedKey ? [] : ["used"], "twice", "seen"]);
     });
   });
@@ -181,10 +179,10 @@ test("a group function that fails holds a new job, and leaves a used key alone",
   await world.live(async (entities) => {
     assertEquals(await startAll(entities, ["used", "new"]), [false, true]);
     assertEquals(await world.drain(entities), [{ name: "x" }]);
-    assertEquals([(await at(entities, "used").status()).kind, (await at(entities, "new").status()).kind], [
-      "done",
-      "held",
-    ]);
+    assertEquals(
+      [(await at(entities, "used").status()).kind, (await at(entities, "new").status()).kind],
+      ["done", "held"],
+    );
   }, { group });
 });
 

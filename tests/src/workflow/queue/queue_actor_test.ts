@@ -82,10 +82,10 @@ test("queue groups are served round-robin, and a lower priority number goes firs
   assertEquals(world.record.order, "a1 urgent b1 a2 b2 a3 late");
   // After a restart, the groups begin a new round.
   await story(byTask({ limit: 1 }), tasks, ({ order }) => {
-    assertEquals([order.replaceAll(/ b\d/g, ""), order.replaceAll(/a\d /g, "")], [
-      "a1 urgent a2 a3 late",
-      "urgent b1 b2 late",
-    ]);
+    assertEquals(
+      [order.replaceAll(/ b\d/g, ""), order.replaceAll(/a\d /g, "")],
+      ["a1 urgent a2 a3 late", "urgent b1 b2 late"],
+    );
   });
 });
 
@@ -258,16 +258,19 @@ test("two queues that call each other block, the status shows it, and a timeout 
 test("a queue added a week after a kill counts only the workflows that start afterwards", async () => {
   let [record, processes, earlier] = [new Record(), 0, 0];
   const tasks = same(4, {});
-  await killEverywhere({
-    before: () => [record, processes] = [new Record(), 0],
-    run: async (entities) => {
-      record.host(entities, processes++ === 0 ? {} : { queue: { limit: 1 } });
-      earlier = await entities.count(Tasks);
-      await startAll(entities, tasks);
-      await alarmOf(entities)(200);
+  await killEverywhere(
+    {
+      before: () => [record, processes] = [new Record(), 0],
+      run: async (entities) => {
+        record.host(entities, processes++ === 0 ? {} : { queue: { limit: 1 } });
+        earlier = await entities.count(Tasks);
+        await startAll(entities, tasks);
+        await alarmOf(entities)(200);
+      },
+      after: () => assertEquals(record.working.size, processes === 1 ? 4 : Math.min(4, earlier + 1)),
     },
-    after: () => assertEquals(record.working.size, processes === 1 ? 4 : Math.min(4, earlier + 1)),
-  }, { ...sample(), downtime: WEEK });
+    { ...sample(), downtime: WEEK },
+  );
 });
 
 test("a rate admits a burst, and no more than its count within any period, also after a week of downtime", async () => {

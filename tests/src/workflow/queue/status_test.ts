@@ -14,12 +14,10 @@ test("queue() lists the groups with a rule, then the 20 with the most waiting jo
     await entities.pauseQueue(Jobs, { group: "small-34" });
     await entities.pauseQueue(Jobs, { group: "without jobs" });
     const { groups, otherGroups, waiting } = await entities.queue(Jobs);
-    assertEquals({ first: groups.slice(0, 4).map(({ name }) => name), listed: groups.length, otherGroups, waiting }, {
-      first: ["small-34", "without jobs", "zulu", "yankee"],
-      listed: 22,
-      otherGroups: 6,
-      waiting: 30,
-    });
+    assertEquals(
+      { first: groups.slice(0, 4).map(({ name }) => name), listed: groups.length, otherGroups, waiting },
+      { first: ["small-34", "without jobs", "zulu", "yankee"], listed: 22, otherGroups: 6, waiting: 30 },
+    );
     assertEquals((await entities.queue(Jobs, { group: "zulu" })).otherGroups, undefined);
   });
 });

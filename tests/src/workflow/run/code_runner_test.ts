@@ -61,12 +61,10 @@ test("read() asks for each page from its position, and starts over when the roun
     { type: "read", round: 1, after: 3 },
   ]);
   const { position, hasUnread, summary } = cursor;
-  assertEquals({ position, hasUnread, summary, hasEnded: code.hasEnded }, {
-    position: 4,
-    hasUnread: false,
-    summary: ENDED,
-    hasEnded: true,
-  });
+  assertEquals(
+    { position, hasUnread, summary, hasEnded: code.hasEnded },
+    { position: 4, hasUnread: false, summary: ENDED, hasEnded: true },
+  );
 });
 
 test("hold() reports only the first error, and then wakes the run", () => {
@@ -74,10 +72,10 @@ test("hold() reports only the first error, and then wakes the run", () => {
   const error = new HeldError("it has failed");
   code.hold(error);
   code.hold(new HeldError("it has failed again"));
-  assertEquals({ error: code.error, events }, {
-    error,
-    events: [{ kind: "held", workflow: "order", key: "a", error }, "woken"],
-  });
+  assertEquals(
+    { error: code.error, events },
+    { error, events: [{ kind: "held", workflow: "order", key: "a", error }, "woken"] },
+  );
 });
 
 test("hold() does nothing once the run has stopped", () => {

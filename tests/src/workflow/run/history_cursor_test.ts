@@ -37,10 +37,8 @@ test("rewind() goes back to the start of a round, and drops the unconfirmed hist
   cursor.advance(5);
   cursor.rewind(4);
   const { round, position, unconfirmed, hasUnread } = cursor;
-  assertEquals({ round, position, unconfirmed, hasUnread }, {
-    round: 4,
-    position: 0,
-    unconfirmed: undefined,
-    hasUnread: true,
-  });
+  assertEquals(
+    { round, position, unconfirmed, hasUnread },
+    { round: 4, position: 0, unconfirmed: undefined, hasUnread: true },
+  );
 });

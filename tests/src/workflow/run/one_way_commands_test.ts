@@ -95,10 +95,10 @@ test("an endless loop of awaited tells is committed in parts, and can be cancell
     await job.cancel();
     await clock.advance(60_000);
     const { kind, done } = await job.status();
-    assertEquals({ kind, told: await entities.at(Counters, "c").send({ type: "read" }) }, {
-      kind: "undone",
-      told: done,
-    });
+    assertEquals(
+      { kind, told: await entities.at(Counters, "c").send({ type: "read" }) },
+      { kind: "undone", told: done },
+    );
   });
 });
 

@@ -117,9 +117,13 @@ test("ctx.log accepts an error or a number as its fields, and fields before the 
     return sleep(0);
   };
   const records = await logOf(() => live(code, (job, clock) => job.start(0).then(() => clock.advance(10))));
-  assertEquals(records.map(({ message, fields }) => [message, fields]), [["a", { error }], ["a", { value: 0 }], ["a", {
-    n: 1,
-  }]]);
+  assertEquals(records.map(({ message, fields }) => [message, fields]), [
+    ["a", { error }],
+    ["a", { value: 0 }],
+    ["a", {
+      n: 1,
+    }],
+  ]);
 });
 
 test("a step with one try that a crash repeats is reported, unless it saves its progress", async () => {

@@ -44,12 +44,10 @@ test("a backfill reports the failures of the runs that it starts, and not those 
     const withGap = await reportsOf(0, 2 * HOUR);
     await at(entities, `s@${new Date(HOUR).toISOString()}`).delete();
     const afterDelete = await reportsOf(0, 2 * HOUR);
-    assertEquals({ scheduled, repeated, withGap, afterDelete }, {
-      scheduled: 2,
-      repeated: 0,
-      withGap: 1,
-      afterDelete: 1,
-    });
+    assertEquals(
+      { scheduled, repeated, withGap, afterDelete },
+      { scheduled: 2, repeated: 0, withGap: 1, afterDelete: 1 },
+    );
     assertEquals((await schedule.status())!.running, []);
   }, { failures });
 });

@@ -136,8 +136,8 @@ heavyTest("in a cluster, only the failed runs of deleted schedules are logged", 
     await nodes.clock.advance(10 * MINUTE);
   }
   const failed = [...nodes.events.values()].flat().filter(({ kind }) => kind === "schedule-failed");
-  assertEquals([log.records.map(({ subject }) => /s\d/.exec(subject)![0]), failed.length], [
-    ["s0", "s2", "s4", "s6"],
-    4,
-  ]);
+  assertEquals(
+    [log.records.map(({ subject }) => /s\d/.exec(subject)![0]), failed.length],
+    [["s0", "s2", "s4", "s6"], 4],
+  );
 });

@@ -51,11 +51,10 @@ test("an ended schedule has no timer, can still be triggered, and continues with
     assertEquals(await storedTimers(), ["tick"]);
     await clock.advance(2.5 * HOUR);
     const status = (await schedule.status())!;
-    assertEquals({ hasNext: "next" in status, isPaused: status.isPaused, timers: await storedTimers() }, {
-      hasNext: false,
-      isPaused: false,
-      timers: [],
-    });
+    assertEquals(
+      { hasNext: "next" in status, isPaused: status.isPaused, timers: await storedTimers() },
+      { hasNext: false, isPaused: false, timers: [] },
+    );
     await at(entities, await schedule.trigger()).result();
     await schedule.set({ every: HOUR, until: MIDNIGHT + 4 * HOUR, missed: "all" });
     await clock.advance(DAY);

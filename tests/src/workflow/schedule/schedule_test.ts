@@ -90,28 +90,31 @@ test("scheduled runs missed after a kill follow the `missed` option, and skipped
     const [missed, expected] of [["all", /^4567$/], ["last", /^(45?6?)?7$/], ["none", /^(4(5(67?)?)?)?$/]] as const
   ) {
     let [runs, reported, skipped, fewest] = [new Map<string, number>(), new Set<number>(), 0, 4];
-    await killEverywhere({
-      before: () => [runs, reported] = [new Map(), new Set()],
-      run: async (entities) => {
-        entities.events.pipeTo(
-          new WritableStream({
-            write: (event) => {
-              if (event.kind !== "schedule-skipped") return;
-              for (let at = event.from; at <= event.to; at += HOUR) reported.add(at / HOUR);
-            },
-          }),
-        );
-        entities.host(Jobs, noting(runs));
-        await scheduleOf(entities).set({ cron: "0 0 4-7 1 1 * 1970", missed, busy: "wait" });
-        await alarmOf(entities)(12);
-        skipped = (await scheduleOf(entities).status())!.skipped;
+    await killEverywhere(
+      {
+        before: () => [runs, reported] = [new Map(), new Set()],
+        run: async (entities) => {
+          entities.events.pipeTo(
+            new WritableStream({
+              write: (event) => {
+                if (event.kind !== "schedule-skipped") return;
+                for (let at = event.from; at <= event.to; at += HOUR) reported.add(at / HOUR);
+              },
+            }),
+          );
+          entities.host(Jobs, noting(runs));
+          await scheduleOf(entities).set({ cron: "0 0 4-7 1 1 * 1970", missed, busy: "wait" });
+          await alarmOf(entities)(12);
+          skipped = (await scheduleOf(entities).status())!.skipped;
+        },
+        after: () => {
+          assertMatch([...runs.values()].join(""), expected);
+          assertEquals([[...runs.values(), ...reported].sort(), skipped], [[4, 5, 6, 7], reported.size]);
+          fewest = Math.min(fewest, runs.size);
+        },
       },
-      after: () => {
-        assertMatch([...runs.values()].join(""), expected);
-        assertEquals([[...runs.values(), ...reported].sort(), skipped], [[4, 5, 6, 7], reported.size]);
-        fewest = Math.min(fewest, runs.size);
-      },
-    }, { ...sample(4), downtime: 3.5 * HOUR });
+      { ...sample(4), downtime: 3.5 * HOUR },
+    );
     if (!isPlain) assertEquals(fewest < 4, missed !== "all");
   }
 });
@@ -127,12 +130,15 @@ test("a scheduled time that daylight saving skips or repeats runs once, after a 
       await at(entities, "fall@1970-10-26T06:30:00.000Z").result();
     },
     after: () =>
-      assertEquals([...keys.values()], [
-        "spring@1970-04-26T07:00:00.000Z",
-        "spring@1970-04-27T06:30:00.000Z",
-        "fall@1970-10-25T05:30:00.000Z",
-        "fall@1970-10-26T06:30:00.000Z",
-      ]),
+      assertEquals(
+        [...keys.values()],
+        [
+          "spring@1970-04-26T07:00:00.000Z",
+          "spring@1970-04-27T06:30:00.000Z",
+          "fall@1970-10-25T05:30:00.000Z",
+          "fall@1970-10-26T06:30:00.000Z",
+        ],
+      ),
   }, sample());
 });
 

@@ -163,11 +163,10 @@ test("a job with a timeout never marks a mail as failed that is delivered, whene
   const optionsOf = (timeout: number) => ({ timeout, queue: { concurrency: 10 } });
   await assertOutcome({ code, options: optionsOf(500) }, { kind: "undone", effects: "bounced" });
   for (const timeout of [1_500, 2_500, 3_500]) {
-    await assertOutcome({ code, options: optionsOf(timeout) }, {
-      kind: "done",
-      effects: "delivered",
-      irreversibleStep: "send",
-    });
+    await assertOutcome(
+      { code, options: optionsOf(timeout) },
+      { kind: "done", effects: "delivered", irreversibleStep: "send" },
+    );
   }
 });
 

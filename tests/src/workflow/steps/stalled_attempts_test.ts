@@ -102,10 +102,10 @@ const polling = async ({ at, attempt }: StepContext) => {
 
 test("a resumed step that polls keeps only its first and last reply, and none without a shared store", async () => {
   using _log = recordLog();
-  assertEquals({ shared: await repliesLeft(true, polling), own: await repliesLeft(false, polling) }, {
-    shared: 2,
-    own: 0,
-  });
+  assertEquals(
+    { shared: await repliesLeft(true, polling), own: await repliesLeft(false, polling) },
+    { shared: 2, own: 0 },
+  );
   using _parking = parkAll();
   assertEquals(await repliesLeft(true, polling), 2);
 });

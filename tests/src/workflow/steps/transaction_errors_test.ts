@@ -31,10 +31,10 @@ async function callsOf(errorOf: (call: number) => unknown, options: { tries: num
 test("a serialization failure or a deadlock is repeated within the attempt, even if a query builder wraps it", async () => {
   const errors = [conflict(), sqlError("40P01", "DeadLockReport"), new Error("Failed query", { cause: conflict() })];
   const { calls, status } = await callsOf((call) => errors[call - 1], { tries: 2 });
-  assertEquals({ attempts: calls.map(({ attempt }) => attempt), kind: status.kind }, {
-    attempts: [1, 1, 1, 1],
-    kind: "done",
-  });
+  assertEquals(
+    { attempts: calls.map(({ attempt }) => attempt), kind: status.kind },
+    { attempts: [1, 1, 1, 1], kind: "done" },
+  );
   assertLess(calls.at(-1)!.at, 200);
 });
 

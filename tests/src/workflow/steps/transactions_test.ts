@@ -181,10 +181,10 @@ Deno.test("an irreversible transaction that uses up its tries is not held, becau
   }, async (job, clock) => {
     await job.start(1);
     await clock.runUntilIdle();
-    assertEquals({ kind: (await job.status()).kind, rows: books.rows }, {
-      kind: "undone",
-      rows: ["charge", "undo charge"],
-    });
+    assertEquals(
+      { kind: (await job.status()).kind, rows: books.rows },
+      { kind: "undone", rows: ["charge", "undo charge"] },
+    );
   });
 });
 

@@ -336,12 +336,16 @@ Deno.test("unwatch() in the stopped hook ends a watch before the restart, and th
   await using stage = new Stage();
   const target = await stage.spawn("target");
   const unwatches: (() => void)[] = [];
-  const addr = await stage.spawn("w", {
-    stopped: (ctx) => {
-      ctx.unwatch(target);
-      unwatches.push(() => ctx.unwatch(target));
+  const addr = await stage.spawn(
+    "w",
+    {
+      stopped: (ctx) => {
+        ctx.unwatch(target);
+        unwatches.push(() => ctx.unwatch(target));
+      },
     },
-  }, { strategy });
+    { strategy },
+  );
   await watch(addr, target);
   await assertRejects(() => addr.send(act(boom)));
   await addr.send(act(() => {}));
@@ -356,15 +360,19 @@ Deno.test("unwatch() of a child in the stopped hook lets the rest of that hook r
   await using stage = new Stage();
   let child: Addr<Do>;
   let cleanUps = 0;
-  const addr = await stage.spawn("w", {
-    started: (ctx) => {
-      child = ctx.spawnChild(() => new Scripted());
+  const addr = await stage.spawn(
+    "w",
+    {
+      started: (ctx) => {
+        child = ctx.spawnChild(() => new Scripted());
+      },
+      stopped: (ctx) => {
+        ctx.unwatch(child);
+        cleanUps++;
+      },
     },
-    stopped: (ctx) => {
-      ctx.unwatch(child);
-      cleanUps++;
-    },
-  }, { strategy });
+    { strategy },
+  );
   await assertRejects(() => addr.send(act(boom)));
   await addr.send(act(() => {}));
   await stage.system.stop(addr);

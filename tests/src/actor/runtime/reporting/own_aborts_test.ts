@@ -87,11 +87,14 @@ test("outside of actors, isOwnAbort() leaves the program's own errors and aborts
   const ofNode = Object.assign(new Error("Aborted", { cause: asAbortReason(new Error(), "actor") }), {
     name: "AbortError",
   });
-  assertEquals({
-    reason: isOwnAbort(reason, "rejection"),
-    foreign: isOwnAbort(new DOMException("Stopped", "AbortError"), "exception"),
-    wrapped: isOwnAbort(new Error("The export has failed", { cause: reason }), "exception"),
-    emitted: isOwnAbort(ofNode, "exception"),
-    awaited: isOwnAbort(ofNode, "rejection"),
-  }, { reason: true, foreign: false, wrapped: false, emitted: true, awaited: false });
+  assertEquals(
+    {
+      reason: isOwnAbort(reason, "rejection"),
+      foreign: isOwnAbort(new DOMException("Stopped", "AbortError"), "exception"),
+      wrapped: isOwnAbort(new Error("The export has failed", { cause: reason }), "exception"),
+      emitted: isOwnAbort(ofNode, "exception"),
+      awaited: isOwnAbort(ofNode, "rejection"),
+    },
+    { reason: true, foreign: false, wrapped: false, emitted: true, awaited: false },
+  );
 });

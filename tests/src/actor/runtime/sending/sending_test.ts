@@ -200,12 +200,10 @@ Deno.test("Addr.doSend() resolves to `timeout` at its deadline and leaves the qu
   assertEquals(sends.map(({ ended }) => ended), ["timeout", "timeout", "pending", "pending"]);
   ledger.release();
   await clock.runUntilIdle();
-  assertEquals([sends.map(({ ended }) => ended), ledger.handled], [["timeout", "timeout", "sent", "sent"], [
-    0,
-    1,
-    4,
-    5,
-  ]]);
+  assertEquals(
+    [sends.map(({ ended }) => ended), ledger.handled],
+    [["timeout", "timeout", "sent", "sent"], [0, 1, 4, 5]],
+  );
   assertEquals(deadLetters(events), [["timeout", take(2)], ["timeout", take(3)]]);
 });
 

@@ -29,10 +29,10 @@ class Sources {
   pulled = 0;
 
   open(): ReadableStream<number> {
-    return new ReadableStream<number>({
-      pull: (controller) => controller.enqueue(this.pulled++),
-      cancel: (reason) => void this.reasons.push(reason),
-    }, { highWaterMark: 0 });
+    return new ReadableStream<number>(
+      { pull: (controller) => controller.enqueue(this.pulled++), cancel: (reason) => void this.reasons.push(reason) },
+      { highWaterMark: 0 },
+    );
   }
 }
 
@@ -91,10 +91,10 @@ test("an ask's signal locks no stream before its first read, and its abort spare
   const reader = reply.getReader();
   stop.abort(new RangeError("The listing is over"));
   await clock.settle();
-  assertEquals({ read: await reader.read(), reasons: sources.reasons }, {
-    read: { done: false, value: 0 },
-    reasons: [],
-  });
+  assertEquals(
+    { read: await reader.read(), reasons: sources.reasons },
+    { read: { done: false, value: 0 }, reasons: [] },
+  );
   await assertRejects(() => listed.getReader().read(), RangeError);
 });
 

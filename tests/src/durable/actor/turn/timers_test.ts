@@ -215,10 +215,10 @@ Deno.test("pending timers and tells pass each later migration once, in order", a
   for (const now of [2_000, 3_000, 2 * HOUR]) {
     await using process = await Process.start(store, new ManualClock(now), { migrations });
     await process.clock.advance(1);
-    assertEquals([await process.notes("tell"), await process.notes("timer")], [
-      ["old 2 3"],
-      now > HOUR ? ["old 2 3"] : [],
-    ]);
+    assertEquals(
+      [await process.notes("tell"), await process.notes("timer")],
+      [["old 2 3"], now > HOUR ? ["old 2 3"] : []],
+    );
   }
 });
 
