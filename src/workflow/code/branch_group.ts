@@ -117,7 +117,7 @@ export class BranchGroup {
     if (this.#toUndo.length === 0) {
       const completed = [...this.#runningBranches].flatMap((branch) => branch.takeCompleted());
       completed.sort((a, b) => a.order - b.order);
-      const kept = keptSteps(completed.map(({ command }) => command), () => true);
+      const kept = keptSteps(completed.map(({ command }) => command), ({ isIrreversible }) => isIrreversible === true);
       this.#toUndo = completed.map((step) => ({ ...step, isKept: kept.has(step.command.name) }));
     }
     return this.#toUndo.pop();

@@ -7,13 +7,15 @@
 /**
  * - `"unknown-effect"`: an irreversible step has used up its tries, and its failure could undo a step.
  * - `"identical-calls"`: a retried step has sent one actor identical changes.
+ * - `"unmarked-call"`: an undo may contradict the irreversible step of a child.
  */
-export type HoldCause = "unknown-effect" | "identical-calls";
+export type HoldCause = "unknown-effect" | "identical-calls" | "unmarked-call";
 
 /** Returns the cause of a hold from its error, if it is one of those that need a decision. */
 export function holdCauseOf(error: string | undefined = ""): HoldCause | undefined {
   if (/^the irreversible step ".*" has used up its tries/s.test(error)) return "unknown-effect";
   if (/^the step ".*" was retried, and sent identical "/s.test(error)) return "identical-calls";
+  if (/^the undo of ".*" may contradict an irreversible step/s.test(error)) return "unmarked-call";
   return undefined;
 }
 
@@ -22,6 +24,14 @@ export function unknownEffectText(step: string, lastError: string | undefined): 
   return `the irreversible step "${step}" has used up its tries, and may have taken effect. Find out, and skip() it: ` +
     "with its result if it has, and with a Rejection if it has not. Or call retry() for one more attempt. Its last " +
     `error: ${lastError}`;
+}
+
+/** The reason for an `"unmarked-call"` hold. `children` are kinds of workflows. */
+export function unmarkedCallText(step: string, children: readonly string[]): string {
+  const names = children.map((child) => `"${child}"`).join(" and ");
+  return `the undo of "${step}" may contradict an irreversible step of its child ${names}. Call retry() to undo the ` +
+    "steps before that call, or skip() this undo to keep them all. To decide in the code, give the call " +
+    "`irreversible: true` or `false`";
 }
 
 /** The reason for an `"identical-calls"` hold. */

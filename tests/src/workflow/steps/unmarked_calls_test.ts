@@ -1,0 +1,281 @@
+// An undo that the irreversible step of a child may contradict is held, unless the call says what that step means.
+
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { ActorSystem, Rejection } from "../../../../mod.ts";
+import { Entities, workflow } from "../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../src/testing/spi.ts";
+import { AuditedStore } from "../../../support/audited.ts";
+import { test } from "../../../support/pure.ts";
+import { type Code, delay, type Job, Jobs, statuses } from "../jobs.ts";
+
+const SECOND = 1_000;
+const HOUR = 3_600_000;
+const Parcels = workflow<boolean, void>("parcel");
+const Mails = workflow<boolean, void>("mail");
+
+type Context = Parameters<Code>[1];
+type Order = (shop: Shop, ctx: Context) => Promise<unknown>;
+
+function reject(): never {
+  throw new Rejection("No");
+}
+
+/** A shop whose parcels and mails take a second, and cannot be taken back. */
+class Shop {
+  readonly clock = new ManualClock();
+  readonly refunds: string[] = [];
+  readonly warnings: string[] = [];
+  readonly #store: AuditedStore;
+  #system: ActorSystem | undefined;
+  entities!: Entities;
+
+  constructor(forgets: boolean) {
+    this.#store = new AuditedStore({ forgets });
+  }
+
+  get order(): Job {
+    return this.entities.at(Jobs, "a");
+  }
+
+  charge({ step }: Context, item = "card"): Promise<void> {
+    return step(`charge ${item}`, () => {}, { undo: () => void this.refunds.push(item) });
+  }
+
+  /** Starts a new process with this code, and stops the previous one. */
+  async deploy(order: Order): Promise<void> {
+    await this[Symbol.asyncDispose]();
+    this.#system = new ActorSystem({ clock: this.clock, onUnobservedFailure: () => {} });
+    this.entities = await Entities.open(this.#system, { store: this.#store });
+    this.#collectWarnings();
+    for (const kind of [Parcels, Mails]) {
+      this.entities.host(kind, async (fails, { step }) => {
+        await step("send", () => delay(this.clock, SECOND), { irreversible: true });
+        if (fails) reject();
+      });
+    }
+    this.entities.host(Jobs, (_, ctx) => order(this, ctx));
+  }
+
+  async #collectWarnings(): Promise<void> {
+    for await (const event of this.entities.events) if (event.kind === "warning") this.warnings.push(event.message);
+  }
+
+  async outcome(): Promise<{ kind: string; refunds: string[] }> {
+    await this.clock.advance(HOUR);
+    return { kind: (await this.order.status()).kind, refunds: this.refunds };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.entities?.close();
+    await this.#system?.shutdown();
+  }
+}
+
+/** Starts an order, with and without a replay after each turn. */
+async function play(order: Order, act: (shop: Shop) => Promise<void>): Promise<void> {
+  for (const forgets of [true, false]) {
+    await using shop = new Shop(forgets);
+    await shop.deploy(order);
+    await shop.order.start();
+    await act(shop);
+  }
+}
+
+const HELD = { kind: "held", refunds: [] };
+const KEPT = { kind: "undone", refunds: [] };
+
+function failing(options: { irreversible?: boolean } = {}): Order {
+  return async (shop, ctx) => {
+    await shop.charge(ctx, "voucher");
+    await shop.charge(ctx);
+    await ctx.call(Parcels, ctx.key, false, options as never);
+    reject();
+  };
+}
+
+test("a cancel holds the refund while an unmarked child ships, and says how to decide", () =>
+  play(failing(), async (shop) => {
+    await shop.clock.advance(SECOND / 2);
+    await shop.order.cancel();
+    assertEquals(await shop.outcome(), HELD);
+    assertStringIncludes(
+      (await shop.order.status()).error!,
+      'the undo of "charge card" may contradict an irreversible step of its child "parcel". Call retry()',
+    );
+  }));
+
+test("an unmarked child that fails after its irreversible step holds the refund", () =>
+  play(async (shop, ctx) => {
+    await shop.charge(ctx);
+    await ctx.call(Parcels, "a", true);
+  }, async (shop) => assertEquals(await shop.outcome(), HELD)));
+
+test("one retry() undoes all steps before an unmarked call, also after a restart", () =>
+  play(failing(), async (shop) => {
+    assertEquals(await shop.outcome(), HELD);
+    await shop.deploy(failing());
+    assertEquals(await shop.outcome(), HELD);
+    await shop.order.retry();
+    assertEquals(await shop.outcome(), { kind: "undone", refunds: ["card", "voucher"] });
+  }));
+
+test("one skip() keeps all steps before an unmarked call, which a fork inherits and a rerun must not repeat", () =>
+  play(failing(), async (shop) => {
+    assertEquals(await shop.outcome(), HELD);
+    await shop.order.skip("charge card", undefined, { isUndo: true });
+    assertEquals(await shop.outcome(), KEPT);
+    assertEquals((await statuses(shop.order)).slice(0, 2), ["charge voucher: done", "charge card: done"]);
+    await assertRejects(() => shop.order.rerun(), Rejection, 'before its child "parcel" were kept');
+  }));
+
+test("the steps after an unmarked call are undone without an operator", () =>
+  play(async (shop, ctx) => {
+    await shop.charge(ctx);
+    await ctx.call(Parcels, "a", false);
+    await shop.charge(ctx, "tip");
+    reject();
+  }, async (shop) => assertEquals(await shop.outcome(), { kind: "held", refunds: ["tip"] })));
+
+test("a retry() for a mail does not refund what an earlier child has shipped", () =>
+  play(async (shop, ctx) => {
+    await shop.charge(ctx);
+    await ctx.call(Parcels, "a", false);
+    await shop.charge(ctx, "tip");
+    await ctx.call(Mails, "a", false);
+    reject();
+  }, async (shop) => {
+    assertEquals(await shop.outcome(), HELD);
+    await shop.order.retry();
+    assertEquals(await shop.outcome(), { kind: "held", refunds: ["tip"] });
+  }));
+
+test("a skip() of an undo that fails after retry() keeps no earlier step", () =>
+  play(async (shop, ctx) => {
+    await shop.charge(ctx);
+    await ctx.step("reserve", () => {}, { undo: reject });
+    await ctx.call(Mails, "a", false);
+    reject();
+  }, async (shop) => {
+    await shop.outcome();
+    await shop.order.retry();
+    assertEquals(await shop.outcome(), HELD);
+    await shop.order.skip("reserve", undefined, { isUndo: true });
+    assertEquals(await shop.outcome(), { kind: "undone", refunds: ["card"] });
+  }));
+
+test("the option irreversible or an undo of the call decides without an operator or a warning", async () => {
+  const refunded = { kind: "undone", refunds: ["card", "voucher"] };
+  const cases = [
+    [{ irreversible: true }, KEPT],
+    [{ irreversible: false }, refunded],
+    [{ undo() {} }, refunded],
+  ] as const;
+  for (const [options, expected] of cases) {
+    await play(failing(options as never), async (shop) => {
+      assertEquals<unknown>({ ...await shop.outcome(), warnings: shop.warnings }, { ...expected, warnings: [] });
+    });
+  }
+});
+
+test("deploying irreversible: false ends the hold, and deploying true never refunds", () =>
+  play(failing(), async (shop) => {
+    await shop.outcome();
+    await shop.deploy(failing({ irreversible: true }));
+    assertEquals(await shop.outcome(), HELD);
+    await shop.deploy(failing({ irreversible: false }));
+    assertEquals(await shop.outcome(), { kind: "undone", refunds: ["card", "voucher"] });
+  }));
+
+test("code that no longer reaches an unmarked call does not refund", () =>
+  play(async (shop, ctx) => {
+    await shop.charge(ctx);
+    await ctx.call(Parcels, "a", false);
+    await ctx.receive();
+  }, async (shop) => {
+    await shop.outcome();
+    await shop.deploy((shop, ctx) => shop.charge(ctx).then(() => ctx.step("other", () => {})));
+    await shop.order.cancel();
+    assertEquals(await shop.outcome(), HELD);
+  }));
+
+test("a grandchild holds the refund behind two unmarked calls, even across again(), but not behind a marked one", async () => {
+  for (const irreversible of [undefined, false]) {
+    await play(async (shop, ctx) => {
+      if (ctx.key === "a") {
+        await shop.charge(ctx);
+        await ctx.call(Jobs, "middle", undefined);
+        reject();
+      }
+      if (await ctx.step("is late", () => shop.clock.now() > 0)) return;
+      await ctx.call(Parcels, "a", false, { irreversible });
+      return ctx.again(undefined);
+    }, async (shop) => {
+      assertEquals(await shop.outcome(), irreversible === undefined ? HELD : { kind: "undone", refunds: ["card"] });
+    });
+  }
+});
+
+test("a cancel holds the refund while a child that another caller has started ships", () =>
+  play(async (shop, ctx) => {
+    await shop.charge(ctx);
+    await ctx.start(Parcels, "a", false);
+    await ctx.call(Parcels, "a", false);
+  }, async (shop) => {
+    await shop.clock.advance(SECOND / 2);
+    await shop.order.cancel();
+    assertEquals(await shop.outcome(), HELD);
+  }));
+
+test("one decision settles the undos of all losing branches whose children have shipped", async () => {
+  const order: Order = (shop, ctx) =>
+    ctx.map(["pen", "ink", "piano"], async (item) => {
+      await shop.charge(ctx, item);
+      if (item === "piano") await ctx.sleep(SECOND / 2).then(reject);
+      await ctx.call(Parcels, item, false);
+    });
+  for (const decision of ["keep", "undo"]) {
+    await play(order, async (shop) => {
+      assertEquals(await shop.outcome(), HELD);
+      if (decision === "undo") await shop.order.retry();
+      else await shop.order.skip((await shop.order.status()).step!);
+      const { kind, refunds } = await shop.outcome();
+      const expected = decision === "undo" ? ["ink", "pen", "piano"] : ["piano"];
+      assertEquals({ kind, refunds: refunds.toSorted() }, { kind: "undone", refunds: expected });
+    });
+  }
+});
+
+test("one skip() settles the held undos of two races at once", () =>
+  play(async (shop, ctx) => {
+    await ctx.map(["pen", "ink"], (item) =>
+      ctx.race([
+        () => shop.charge(ctx, item).then(() => ctx.call(Parcels, item, false)),
+        () => ctx.sleep(SECOND / 2),
+      ]));
+  }, async (shop) => {
+    assertEquals(await shop.outcome(), HELD);
+    await shop.order.skip((await shop.order.status()).step!);
+    assertEquals(await shop.outcome(), { kind: "done", refunds: [] });
+  }));
+
+test("the first unmarked call that may hold an undo gives advice, and no other call does", async () => {
+  const harmless: Order = async (shop, ctx) => {
+    await ctx.call(Mails, "received", false);
+    await shop.charge(ctx);
+    await ctx.sleep(SECOND);
+    await ctx.step("ship", () => {}, { irreversible: true });
+    await ctx.call(Mails, "shipped", false);
+    await ctx.call(Jobs, "other", undefined).catch(() => {});
+  };
+  await play((shop, ctx) => ctx.key === "a" ? harmless(shop, ctx) : Promise.resolve(), async (shop) => {
+    assertEquals({ ...await shop.outcome(), warnings: shop.warnings }, { kind: "done", refunds: [], warnings: [] });
+  });
+  await play(async (shop, ctx) => {
+    await shop.charge(ctx);
+    for (const key of "ab") await ctx.call(Parcels, key, false);
+  }, async (shop) => {
+    await shop.outcome();
+    assertEquals(shop.warnings.length, 1);
+    assertStringIncludes(shop.warnings[0]!, "Give the call `irreversible: true`");
+  });
+});
