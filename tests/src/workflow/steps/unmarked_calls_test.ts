@@ -57,7 +57,7 @@ class Shop {
   }
 
   async #collectWarnings(): Promise<void> {
-    for await (const event of this.entities.events) if (event.kind === "warning") this.warnings.push(event.message);
+    for await (const event of this.entities.events) if (event.kind === "warning") this.warnings.push(event.text);
   }
 
   async outcome(): Promise<{ kind: string; refunds: string[] }> {
@@ -119,7 +119,7 @@ test("one retry() undoes all steps before an unmarked call, also after a restart
     assertEquals(await shop.outcome(), { kind: "undone", refunds: ["card", "voucher"] });
   }));
 
-test("one skip() keeps all steps before an unmarked call, which a fork inherits and a rerun must not repeat", () =>
+test("one skip() keeps all steps before an unmarked call, and rerun() does not repeat them", () =>
   play(failing(), async (shop) => {
     assertEquals(await shop.outcome(), HELD);
     await shop.order.skip("charge card", undefined, { isUndo: true });
