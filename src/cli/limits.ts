@@ -15,6 +15,9 @@ export const VALUE_CHARS = 20_000;
 /** Bytes of JSON that are read from the standard input. No store or observer takes a larger value. */
 export const INPUT_BYTES_MAX: number = 16 * 1024 * 1024;
 
+/** Brackets and commas in such JSON. Parsing takes memory for each value, and a workflow takes only half as many. */
+export const INPUT_PUNCTUATION_MAX: number = 2 * 1024 * 1024;
+
 /** Ms for which a service may be silent. It is longer than the observer waits for its store. */
 export const SILENCE_MS = 60_000;
 

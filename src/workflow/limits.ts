@@ -285,3 +285,6 @@ export const RUN_ERROR_END_LENGTH = 200;
 
 /** How long metrics collection waits for queues and schedules: well within the timeout of a scrape. */
 export const METRICS_WAIT_MS = 2_000;
+
+/** How many steps a job of a queue without `maxSteps` runs without a shared permit: enough for a race or a pipe. */
+export const OWN_PERMITS = 10;

@@ -101,5 +101,6 @@ await import("../src/workflow/steps/task_state_test.ts");
 await import("../src/workflow/steps/transaction_errors_test.ts");
 await import("../src/workflow/steps/transactions_test.ts");
 await import("../src/workflow/steps/unknown_effect_test.ts");
+await import("../src/workflow/steps/unmarked_calls_test.ts");
 await import("../src/workflow/timestamps_test.ts");
 await import("../src/workflow/workflow_test.ts");

@@ -35,6 +35,8 @@ export function clientFrom(client: PostgresJsClient | PgPool): AnyPostgresClient
   throw unsupportedClientError(value === undefined || value === null ? `${value}` : `this ${typeof value}`);
 }
 
+const UNVERIFIED_MODES: readonly string[] = ["disable", "allow", "prefer", "require"];
+
 interface TlsSettings {
   readonly ssl?: boolean | string | { readonly rejectUnauthorized?: boolean | undefined } | null;
 }
@@ -53,7 +55,8 @@ export function checkTlsSettings({ options = {}, Client }: WithTlsSettings): voi
     const withoutStream = { ...options, stream: undefined };
     const { ssl } = Client === undefined ? options : new Client(withoutStream);
     if (typeof ssl === "object") return ssl !== null && ssl.rejectUnauthorized !== false;
-    return ssl === true || `${ssl}`.startsWith("verify");
+    // postgres.js passes on the text of a URL, such as "true", and verifies with every mode but these.
+    return Boolean(ssl) && !UNVERIFIED_MODES.includes(`${ssl}`);
   });
 }
 

@@ -131,7 +131,6 @@ export class ShardRuns {
   }
 
   handOver(key: string): void {
-    this.active.get(key)?.storeBackoffs();
     this.active.get(key)?.handOver();
   }
 

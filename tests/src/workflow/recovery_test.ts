@@ -58,7 +58,9 @@ test("completed undos and exhausted steps are not repeated after a restart", asy
     return calls.splice(0);
   };
   assertEquals(await live(code, later, world), ["a", "b", "c", "-c", "-b", "-a"]);
+  await world.clock.advance(60_000);
   assertEquals(await live(code, later, world), ["-a"]);
+  await world.clock.advance(60_000);
   isDown = false;
   assertEquals(await live(code, later, world), ["-a"]);
   assertEquals(await live(code, later, world), []);

@@ -41,10 +41,12 @@ test("a PostgreSQL client is refused on Deno before 2.9.10 only if it verifies i
       return `${error}`.includes(REFUSAL);
     }
   };
-  const verifying = [{ ssl: { ca: "" } }, { ssl: true }, { ssl: "verify-full" }];
+  const verifying = [{ ssl: { ca: "" } }, { ssl: true }, { ssl: "true" }, { ssl: "verify-full" }];
   const others = [
     {},
     { ssl: null },
+    { ssl: false },
+    { ssl: "prefer" },
     { ssl: "require" },
     { ssl: { rejectUnauthorized: false } },
   ];

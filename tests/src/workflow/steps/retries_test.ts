@@ -83,6 +83,7 @@ test("failed attempts count across restarts, interrupted ones do not, and the la
   const code: Code = (_, { step }) => step("charge", () => tries.shift()!(), { tries: 3 });
   const world = newWorld();
   await live(code, (job, clock) => job.start(1).then(() => clock.settle()), world);
+  await world.clock.advance(1_000);
   for (let life = 0; life < 4; life++) await liveAndDie(code, (_, clock) => clock.settle(), world);
   await live(code, async (job) => {
     const { cause } = await assertRejects(() => job.result(), StepGivenUpError);
