@@ -1,7 +1,9 @@
 import { assertEquals, unreachable } from "@std/assert";
+import { ClusterNode } from "../../../cluster/mod.ts";
 import { DialBack } from "../../../cluster/node/dial_back.ts";
 import { ASK_OTHERS_MS } from "../../../cluster/node/limits.ts";
 import type { Dialled } from "../../../remote/spi.ts";
+import { Simulation } from "../../../src/testing/cluster/simulation.ts";
 import { ManualClock } from "../../../src/testing/manual_clock.ts";
 import { memberOf } from "../../support/members.ts";
 
@@ -42,4 +44,21 @@ Deno.test("a late dial-back connection is closed once other members have confirm
   assertEquals(await problem, undefined);
   await dialBack.close();
   assertEquals(closed, 1);
+});
+
+Deno.test("a seed reports no fault for a node that leaves at any moment of its join", async () => {
+  const sim = new Simulation({ seed: 1, delayMs: [1, 5] });
+  const start = (id: string) => sim.start(id, (process) => Promise.resolve(new ClusterNode(id, process.addr, process)));
+  const seed = await start("seed");
+  await sim.run(seed.join([]));
+  const events = Array.fromAsync(seed.events);
+  for (let ms = 1; ms <= 30; ms++) {
+    const node = await start(`new${ms}`);
+    const joined = node.join([seed.addr]).catch(String);
+    await sim.advance(ms);
+    await sim.run(Promise.all([node.leave(), joined]));
+    await sim.advance(1_500);
+  }
+  await sim.run(seed.leave());
+  assertEquals((await events).filter(({ kind }) => kind === "rejected"), []);
 });

@@ -68,6 +68,8 @@ Deno.test("invalid CLI arguments exit with code 2 and suggest a fix", async () =
   ];
   for (const [args, error] of cases) await fails(cinema(args), error, 2);
   await fails(cinema("start order 1 -", { stdin: new Uint8Array([34, 0xe9, 34]) }), /UTF-8/, 2);
+  await fails(cinema("start order 1 -", { stdin: `[${"{},".repeat(700_000)}{}]` }), /too many values/, 2);
+  await fails(cinema("send order 1 -", { stdin: `"\\"${"{},".repeat(700_000)}"` }), /must be an object/, 2);
   await fails(cinema("backup -", { columns: 80 }), /to a terminal/, 2);
   await fails(cinema("list", { env: { CINEMA_DB: "a.db", CINEMA_SERVICE: "http://localhost" } }), /both set/, 2);
 });

@@ -77,3 +77,30 @@ test("a running step does not delay the signal of a handler that nobody asks", a
   await stopped;
   assertEquals(abortedAt, 5_100);
 });
+
+for (const isAwaited of [true, false]) {
+  const name = isAwaited ? "begins while an actor has work" : "is held back if no actor has work";
+  test(`in a shutdown, a step whose name has just taken long ${name}`, async () => {
+    using _log = recordLog();
+    const clock = new ManualClock();
+    const entities = await Entities.open(new ActorSystem({ clock }), { store: new MemoryStore({ forgets: false }) });
+    const begun: number[] = [];
+    const Renders = workflow("render", (ms: number, { step }) =>
+      step("render", () => {
+        begun.push(ms);
+        return new Delay(clock, ms).over;
+      }));
+    class Desk extends MethodActor {
+      wait(): Promise<void> {
+        return entities.at(Renders, "100").result();
+      }
+    }
+    entities.host(Renders, { queue: { concurrency: 1 } });
+    for (const ms of [20_000, 100]) await entities.at(Renders, `${ms}`).start(ms);
+    await clock.advance(19_750);
+    if (isAwaited) await tell(entities.system.spawn(() => new Desk())).wait();
+    await clock.advance(50);
+    await Promise.all([entities.system.shutdown(), clock.advance(11_000)]);
+    assertEquals(begun, isAwaited ? [20_000, 100] : [20_000]);
+  });
+}

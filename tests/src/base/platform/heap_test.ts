@@ -44,3 +44,22 @@ Deno.test("heapLimits() follows --max-old-space-size on Node.js, unless a percen
 Deno.test("heapLimits() subtracts the young generation that a thread of Node.js reports", async () => {
   assertEquals(await oldSpaceOn("Node.js thread"), 1_000 - 16);
 });
+
+Deno.test("heapLimits() finds the old space of Deno in a container of 512 MB, and in a worker", async () => {
+  const print = `import { heapLimits } from "${HEAP}"; console.log(String(heapLimits().oldSpace / 2 ** 20));`;
+  const inWorker = `import { Worker } from "node:worker_threads";
+    new Worker(new URL(${JSON.stringify(`data:text/javascript,${encodeURIComponent(print)}`)}), {
+      resourceLimits: { maxOldGenerationSizeMb: 128, maxYoungGenerationSizeMb: 12 },
+    });`;
+  const run = async (...args: string[]) => {
+    const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["eval", ...args], stderr: "inherit" }).output();
+    return Number(new TextDecoder().decode(stdout));
+  };
+  assertEquals(
+    {
+      container: await run("--v8-flags=--max-old-space-size=256,--max-semi-space-size=4", print),
+      worker: await run(inWorker),
+    },
+    { container: 256, worker: 128 },
+  );
+});

@@ -113,3 +113,42 @@ heavyTest("a cache that grows beside a stuck queue leaves later bursts their bud
   );
   assertEquals(outcome, ["sent"]);
 });
+
+for (const row of ["new Array(5_000).fill(0.5)", "{ parts: [new Uint8Array(40_000)] }"]) {
+  heavyTest(`rows of ${row} overflow a stalled handler's mailbox only until the heap is nearly full`, async () => {
+    const outcome = await runInSmallHeap(
+      "eval",
+      `import { ActorSystem, MethodActor, setLogger, tell } from "${new URL("../../../../mod.ts", import.meta.url)}";
+      import { ManualClock } from "${new URL("../../../../src/testing/manual_clock.ts", import.meta.url)}";
+      setLogger(() => {});
+      let sent = 0;
+      let stored = 0;
+      const database = Promise.withResolvers();
+      class Writer extends MethodActor {
+        async flush() {
+          await tell(feed).read();
+          await database.promise;
+        }
+        add() {
+          stored++;
+        }
+      }
+      class Feed extends MethodActor {
+        async read() {
+          for (; sent < 10_000; sent++) await tell(writer).add({ row: ${row} });
+        }
+      }
+      const clock = new ManualClock();
+      const system = new ActorSystem({ clock });
+      const writer = system.spawn(() => new Writer());
+      const feed = system.spawn(() => new Feed());
+      await tell(writer).flush();
+      await clock.advance(60_000);
+      const waitingMb = sent * 0.04;
+      database.resolve();
+      await clock.advance(60_000);
+      console.log(JSON.stringify({ isBounded: waitingMb > 80 && waitingMb < 160, stored }));`,
+    );
+    assertEquals(outcome, { isBounded: true, stored: 10_000 });
+  });
+}

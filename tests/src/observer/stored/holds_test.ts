@@ -112,6 +112,23 @@ Deno.test("a second retry from one preview does not abort the attempt that the f
   assertEquals(attempts, 2);
 });
 
+Deno.test("two retries from one preview send a failing irreversible step once more, and not twice", async () => {
+  let attempts = 0;
+  const Orders = workflow("order", (_: void, { step }) => {
+    const ship = () => ++attempts === 1 ? Promise.reject(new Error("502")) : new Promise<void>(() => {});
+    return step("ship", ship, { irreversible: true, backoff: () => 3_600_000 });
+  });
+  const { sim, read, post, settle, entities } = await service((worker) => worker.host(Orders));
+  await settle(entities.at(Orders, "1").start());
+  const { count, seenAt, keys } = await read("count.json?kind=order&action=retry");
+  for (const _ of ["first", "second"]) {
+    await sim.advance(2_000);
+    await post({ action: "retry", kind: "order", filter: {}, count, seenAt, keys });
+  }
+  await sim.advance(5_000);
+  assertEquals(attempts, 2);
+});
+
 Deno.test("a retry reaches an order that has progressed since the preview, once its irreversible step is done", async () => {
   const Orders = workflow("order", async (_: void, { step, sleep }) => {
     await step("ship", () => {}, { irreversible: true });

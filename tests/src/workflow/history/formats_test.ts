@@ -13,6 +13,7 @@ import { assertConcurrencyContinues } from "../fixtures/concurrency.ts";
 import { assertContinues, FORMATS } from "../fixtures/continued.ts";
 import { assertFailedStepsStay } from "../fixtures/failed_step.ts";
 import { assertHoldsAndRepairsStay } from "../fixtures/holds.ts";
+import { assertEarlierCallsHoldNothing, assertUnmarkedCallsStayDecided } from "../fixtures/unmarked_calls.ts";
 import { assertHeldImportContinues, assertIrreversibleStepsStay } from "../fixtures/irreversible.ts";
 import { assertForksContinue } from "../fixtures/forks.ts";
 import { assertCountedRetriesContinue } from "../fixtures/counted_retries.ts";
@@ -101,6 +102,18 @@ Deno.test("orders in a stored fixture stay held for an unknown effect, and keep 
   inFolder(async (folder) => {
     await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
     await assertHoldsAndRepairsStay(store);
+  }));
+
+Deno.test("orders in a stored fixture stay held for an unmarked call, and keep the decision of an operator", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertUnmarkedCallsStayDecided(store);
+  }));
+
+Deno.test("a call whose outcome an earlier release has stored holds no undo", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await assertEarlierCallsHoldNothing(store);
   }));
 
 Deno.test("retry() continues a step that an earlier release has held for identical calls", () =>

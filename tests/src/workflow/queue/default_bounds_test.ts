@@ -11,6 +11,7 @@ const rate = { count: 1_000, per: SECOND };
 
 const queues: [string, QueueOptions<unknown>, number][] = [
   ["only a priority", { priority: () => 0 }, 100],
+  ["a concurrency of Infinity", { concurrency: Infinity }, 110],
   ["a limit", { limit: 105 }, 105],
   ["a rate", { rate }, 110],
   ["a groupConcurrency", { groupConcurrency: 105 }, 105],
@@ -46,12 +47,12 @@ function fanOut(width: number, work: (tenant: unknown) => Promise<unknown>): Cod
   return (tenant, { step }) => Promise.all(keysUpTo(width).map((name) => step(name, () => work(tenant))));
 }
 
-test("the fan-outs of ten jobs run ten steps of their own and 100 shared ones, and all end", () => {
+test("the fan-outs of ten jobs run ten steps each of their own and 100 shared ones, and all end", () => {
   const meter = new Meter();
   return meter.live({ concurrency: 10 }, async (entities, clock) => {
     await startJobs(entities, { all: 10 });
     await clock.advance(MINUTE);
-    assertEquals({ peak: meter.peak(), steps: meter.count() }, { peak: 110, steps: 300 });
+    assertEquals({ peak: meter.peak(), steps: meter.count() }, { peak: 200, steps: 300 });
   }, fanOut(30, (tenant) => meter.work(tenant)));
 });
 
@@ -64,23 +65,23 @@ test("a lone fan-out runs as many steps as a concurrency above 100", () => {
   }, fanOut(130, (tenant) => meter.work(tenant)));
 });
 
-test("a job runs its steps one at a time while hanging fan-outs hold all shared permits", () => {
+test("a job runs ten steps at a time while hanging fan-outs hold all shared permits", () => {
   const meter = new Meter();
-  const hanging = fanOut(60, hang);
-  const healthy = fanOut(3, (tenant) => meter.work(tenant));
+  const hanging = fanOut(70, hang);
+  const healthy = fanOut(25, (tenant) => meter.work(tenant));
   return meter.live({}, async (entities, clock) => {
     await startJobs(entities, { hanging: 2 });
     await clock.advance(SECOND);
     await startJobs(entities, { healthy: 1 });
     await clock.advance(5 * SECOND);
-    assertEquals({ peak: meter.peak(), steps: meter.count() }, { peak: 1, steps: 3 });
+    assertEquals({ peak: meter.peak(), steps: meter.count() }, { peak: 10, steps: 25 });
   }, (tenant, ctx) => (tenant === "healthy" ? healthy : hanging)(tenant, ctx));
 });
 
 test("terminated fan-outs give back their shared permits, also those that they waited for", () => {
   const meter = new Meter();
   const hanging = fanOut(60, hang);
-  const healthy = fanOut(60, (tenant) => meter.work(tenant));
+  const healthy = fanOut(70, (tenant) => meter.work(tenant));
   return meter.live({}, async (entities, clock) => {
     await startJobs(entities, { hanging: 3 });
     await clock.advance(SECOND);
@@ -88,6 +89,6 @@ test("terminated fan-outs give back their shared permits, also those that they w
     await clock.advance(MINUTE);
     await startJobs(entities, { healthy: 2 });
     await clock.advance(5 * SECOND);
-    assertEquals(meter.peak(), 102);
+    assertEquals(meter.peak(), 120);
   }, (tenant, ctx) => (tenant === "healthy" ? healthy : hanging)(tenant, ctx));
 });

@@ -107,3 +107,21 @@ test("an attempt that succeeds after it was given up, and a failed message that 
     assertStringIncludes(texts, part);
   }
 });
+
+test("a graceful stop keeps a short backoff, and retry() ends it", async () => {
+  for (const isRetried of [false, true]) {
+    const world = newWorld();
+    const attemptSeconds: number[] = [];
+    const send = () => {
+      attemptSeconds.push(Math.round(world.clock.now() / 1_000));
+      if (attemptSeconds.length < 3) fail();
+    };
+    const code: Code = (_, { step }) => step("send", send, { tries: 3, backoff: () => 60_000 });
+    await live(code, (job, clock) => job.start(1).then(() => clock.advance(5_000)), world);
+    await live(code, async (job, clock) => {
+      if (isRetried) await job.retry();
+      await clock.advance(180_000);
+    }, world);
+    assertEquals(attemptSeconds, isRetried ? [0, 5, 65] : [0, 60, 120]);
+  }
+});

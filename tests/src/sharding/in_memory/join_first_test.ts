@@ -1,0 +1,80 @@
+// A node that is alone runs every singleton, so without a store it must join before it hosts them.
+
+import { assertEquals, assertRejects } from "@std/assert";
+import { ActorSystem, CinemaError, MethodActor } from "../../../../mod.ts";
+import { ClusterNode } from "../../../../cluster/mod.ts";
+import { Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { Simulation } from "../../../../src/testing/mod.ts";
+import { test } from "../../../support/pure.ts";
+import { recordLog } from "../../../support/recorded_log.ts";
+
+type Order = (node: ClusterNode, host: (always?: string[]) => void) => Promise<unknown>;
+
+const SEEDS = ["seed:7000"];
+
+/** Starts a node beside a seed that hosts nothing, and returns how many singletons have started. */
+async function startsOf(order: Order, store?: MemoryStore): Promise<number> {
+  using _log = recordLog();
+  let starts = 0;
+  class Mailer extends MethodActor {
+    override started(): void {
+      starts++;
+    }
+  }
+  const sim = new Simulation({ seed: 1 });
+  await sim.start("seed", (process) => new ClusterNode("seed", process.addr, process).join([]));
+  await sim.start("host", async (process) => {
+    const node = new ClusterNode("host", process.addr, process);
+    const entities = await Entities.open(new ActorSystem(process), {
+      node,
+      ...store && { store: process.reach(store) },
+    });
+    await order(node, (always = ["mail"]) => entities.hostInMemory(entity("mailer"), () => new Mailer(), { always }));
+  });
+  await sim.advance(20_000);
+  return starts;
+}
+
+const hostFirst: Order = (node, host) => {
+  host();
+  return node.join(SEEDS);
+};
+
+test("hosting singletons before or during the first join throws, and names the right order", async () => {
+  const during: Order = async (node, host) => {
+    const joined = node.join(SEEDS);
+    host();
+    await joined;
+  };
+  for (const order of [hostFirst, during]) {
+    await assertRejects(() => startsOf(order), CinemaError, "Call hostInMemory after `await node.join(seeds)`");
+  }
+});
+
+const ALLOWED: Record<string, Order> = {
+  "never joins": (_, host) => Promise.resolve(host()),
+  "then joins without seeds": (node, host) => {
+    host();
+    return node.join([]);
+  },
+  "then joins with itself as the only seed": (node, host) => {
+    host();
+    return node.join([node.addr]);
+  },
+  "has joined, and joins again": async (node, host) => {
+    await node.join(SEEDS);
+    await hostFirst(node, host);
+  },
+};
+
+for (const [name, order] of Object.entries(ALLOWED)) {
+  test(`a node runs its singleton if it ${name}`, async () => assertEquals(await startsOf(order), 1));
+}
+
+test("a node may host before its join if it has a store, or no singletons", async () => {
+  const withoutSingletons: Order = (node, host) => hostFirst(node, () => host([]));
+  assertEquals(
+    { withStore: await startsOf(hostFirst, new MemoryStore()), withoutSingletons: await startsOf(withoutSingletons) },
+    { withStore: 1, withoutSingletons: 0 },
+  );
+});
