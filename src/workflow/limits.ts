@@ -32,7 +32,7 @@ export const TRANSACTION_CLOSE_WAIT_MS = 2_000;
  */
 export const TRANSACTION_IO_MS = 5_000;
 
-/** The longest backoff kept only in memory. A longer one is stored, so it survives restarts and needs no memory. */
+/** The longest backoff kept only in memory. A longer one is stored, so it survives crashes and needs no memory. */
 export const IN_MEMORY_BACKOFF_MAX_MS = 60_000;
 
 /** How long a workflow stays loaded at the start of a stored backoff, so that `skip` finds its step. */

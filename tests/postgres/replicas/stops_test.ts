@@ -1,7 +1,7 @@
 // Backoffs, permits and leases on PostgreSQL, in real time.
 
 import { assertEquals, assertGreaterOrEqual } from "@std/assert";
-import { ActorSystem, ask, MethodActor, tell } from "@cinema/cinema";
+import { ActorSystem, ask, type ContextOf, MethodActor, systemClock, tell } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, entity, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { until } from "../../support/patience.ts";
@@ -12,8 +12,10 @@ async function startNode(id: string, schema: string, seeds: string[] = []) {
   const stack = new AsyncDisposableStack();
   const { client } = stack.use(postgresJs(serverUrl()));
   const store = stack.use(await PostgresStore.open(client, { schema, shards: 1 }));
-  const system = stack.use(new ActorSystem());
-  const node = stack.use(new ClusterNode(id, "127.0.0.1:0"));
+  // A node that leaves waits for all systems on its clock, as if they shared its process.
+  const clock = { ...systemClock };
+  const system = stack.use(new ActorSystem({ clock }));
+  const node = stack.use(new ClusterNode(id, "127.0.0.1:0", { clock }));
   await node.join(seeds);
   const entities = stack.use(await Entities.open(system, { store, node }));
   return { id, entities, addr: node.addr, [Symbol.asyncDispose]: () => stack.disposeAsync() };
@@ -64,14 +66,14 @@ Deno.test("a job's steps run side by side while two imports hold all shared perm
 Deno.test("a host that stops just after another lets its idle keys move while one key is busy", async () => {
   const schema = newSchema();
   const booked = Promise.withResolvers<void>();
-  let isBooking = false;
+  let booking: AbortSignal | undefined;
   class Account extends MethodActor {
-    async book(): Promise<void> {
+    async book(_: object, ctx: ContextOf<Account>): Promise<void> {
+      booking = ctx.signal;
       await booked.promise;
-      isBooking = false;
     }
     isBooking(): boolean {
-      return isBooking;
+      return booking?.aborted === false;
     }
   }
   const Accounts = entity<Account>("account");
@@ -79,18 +81,17 @@ Deno.test("a host that stops just after another lets its idle keys move while on
   await using stack = new AsyncDisposableStack();
   const hosts = [];
   for (const id of ["one", "two", "three"]) hosts.push(stack.use(await startNode(id, schema, [web.addr])));
-  for (const { entities } of hosts) entities.hostInMemory(Accounts, () => new Account(), { stopTimeout: 30_000 });
+  for (const { entities } of hosts) entities.hostInMemory(Accounts, () => new Account(), { stopTimeout: 20_000 });
   const ownerOf = async () => (await web.entities.locate(Accounts, "busy"))?.node;
   await ask(web.entities.at(Accounts, "busy")).isBooking();
   await new Promise((resolve) => setTimeout(resolve, 3_000)); // Heartbeats must have listed all hosts.
-  isBooking = true;
   await tell(web.entities.at(Accounts, "busy")).book();
   const owner = await ownerOf();
 
   await hosts.find(({ id }) => id !== owner)![Symbol.asyncDispose]();
   const stopped = hosts.find(({ id }) => id === owner)![Symbol.asyncDispose]();
   try {
-    await until(async () => await ownerOf() !== owner);
+    await until(async () => await ownerOf().catch(() => owner) !== owner);
     assertEquals(await ask(web.entities.at(Accounts, "idle")).isBooking(), true);
   } finally {
     booked.resolve();
