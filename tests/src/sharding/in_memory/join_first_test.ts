@@ -20,6 +20,7 @@ async function startsOf(order: Order, store?: MemoryStore): Promise<number> {
     override started(): void {
       starts++;
     }
+    poll(): void {}
   }
   const sim = new Simulation({ seed: 1 });
   await sim.start("seed", (process) => new ClusterNode("seed", process.addr, process).join([]));
@@ -29,7 +30,10 @@ async function startsOf(order: Order, store?: MemoryStore): Promise<number> {
       node,
       ...store && { store: process.reach(store) },
     });
-    await order(node, (always = ["mail"]) => entities.hostInMemory(entity("mailer"), () => new Mailer(), { always }));
+    await order(
+      node,
+      (always = ["mail"]) => entities.hostInMemory(entity<Mailer>("mailer"), () => new Mailer(), { always }),
+    );
   });
   await sim.advance(20_000);
   return starts;

@@ -76,7 +76,7 @@ async function play(order: Order, act: (shop: Shop) => Promise<void>): Promise<v
   for (const forgets of [true, false]) {
     await using shop = new Shop(forgets);
     await shop.deploy(order);
-    await shop.order.start();
+    await shop.order.start(1);
     await act(shop);
   }
 }
@@ -190,7 +190,7 @@ test("code that no longer reaches an unmarked call does not refund", () =>
   play(async (shop, ctx) => {
     await shop.charge(ctx);
     await ctx.call(Parcels, "a", false);
-    await ctx.receive();
+    await ctx.receive("note");
   }, async (shop) => {
     await shop.outcome();
     await shop.deploy((shop, ctx) => shop.charge(ctx).then(() => ctx.step("other", () => {})));
