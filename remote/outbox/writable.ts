@@ -4,7 +4,7 @@
  */
 
 import { type AnyMessage, MailboxClosedError, MailboxFullError, type SendResult } from "../../mod.ts";
-import { typeOf } from "../../src/actor/spi.ts";
+import { pinMeta, typeOf } from "../../src/actor/spi.ts";
 import { refusedMessage } from "../faults.ts";
 import type { SendWindow } from "../wire/send_window.ts";
 import type { KeyedSendOptions, UnacknowledgedTell } from "./outgoing.ts";
@@ -34,7 +34,7 @@ export function writableTo(addr: StreamedAddr, whyClosed?: () => string): Writab
     start: (own) => {
       controller = own;
     },
-    write: async (message, { signal }) => {
+    write: pinMeta(async (message, { signal }) => {
       const tell = new StreamedTell(message, failed);
       const result = await addr.doSend(message, { signal, streamed: tell });
       if (tell.window !== undefined) last.set(tell.window, tell);
@@ -46,7 +46,7 @@ export function writableTo(addr: StreamedAddr, whyClosed?: () => string): Writab
         throw new MailboxFullError(`${text}: too many messages are waiting; see sendBytesMax and maxWaiting`, about);
       }
       throw new MailboxClosedError(`${text}: ${whyClosed?.() ?? "there is no connection"}`, about);
-    },
+    }),
     close: async () => {
       const { signal } = controller;
       const { promise: aborted, resolve } = Promise.withResolvers<void>();

@@ -18,7 +18,8 @@
  * ```
  *
  * A deleted actor has the state `null`. Timers and tells have `version` and `tries`, and tells have `at`, unless these
- * are 0. What a store derives from these lines, such as the table of workflow runs, is not exported.
+ * are 0. A tell may have `meta`. What a store derives from these lines, such as the table of workflow runs, is not
+ * exported.
  *
  * Three fields detect damage by other tools: `unicode` a wrong encoding conversion, `order` sorted lines, and `lines`
  * dropped lines. Version 1 has none of these fields. Version 3 adds the rows of collections, and version 4 those of the
@@ -33,6 +34,7 @@ import type { CollectionRow } from "./rows.ts";
 import type { CodeVersionRow } from "./store.ts";
 import type { EventRow, IdempotencyRecord, StateRow, TellRow, TimerRow } from "./turn.ts";
 import type { TellId } from "../keyed/tell_id.ts";
+import { splitTellText } from "../keyed/value/tell_text.ts";
 
 /** The version of exports, which is the format of the store that writes them. This release reads all earlier ones. */
 export const EXPORT_VERSION = 6;
@@ -95,8 +97,10 @@ export class ExportWriter {
   /** A message between actors. Messages are delivered in the order of their lines. */
   tell({ target, text, version, tries, at }: Omit<TellRow, keyof TellId>, isViaInbox = false): string {
     const via = isViaInbox ? ',"via":"inbox"' : "";
+    const { message, meta } = splitTellText(text);
+    const told = meta === undefined ? message : `${message},"meta":${meta}`;
     return this.#orderedLine(
-      `${kindAndKeyFields(target)},"tell":${text}${formatOptionalFields({ version, tries, at })}${via}`,
+      `${kindAndKeyFields(target)},"tell":${told}${formatOptionalFields({ version, tries, at })}${via}`,
     );
   }
 

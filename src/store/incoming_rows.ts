@@ -11,6 +11,7 @@ import { jobValuesOf } from "./job_sql.ts";
 import { JOB_STATES } from "./jobs.ts";
 import { lineError, LineFields, NAME_LENGTH_MAX } from "./line_fields.ts";
 import { isCollectionName } from "./row_keys.ts";
+import { joinTellText } from "../keyed/value/tell_text.ts";
 
 /** The largest `version` or `tries` that every store can hold. */
 const INT_MAX = 2_147_483_647;
@@ -172,7 +173,7 @@ function messageColumns(fields: LineFields, entityId: string, counts: RowCounts)
   if (fields.has("tell")) {
     const at = fields.optionalInteger("at");
     const via = fields.values["via"] === "inbox" ? "inbox" : null;
-    const text = fields.message("tell");
+    const text = joinTellText(fields.message("tell"), fields.has("meta") ? fields.meta("meta") : undefined);
     const n = counts.tells++;
     return { part: "tell", stream: entityId, seq: n, version, at, text, more: via, n, tries };
   }

@@ -5,6 +5,7 @@
 
 import { VALUE_LENGTH_MAX } from "../keyed/limits.ts";
 import { encodeKey } from "./row_keys.ts";
+import { META_LENGTH_MAX } from "../base/limits.ts";
 
 /** The length limit for names derived from a message type or a key, such as timer names. */
 export const NAME_LENGTH_MAX = 10_000;
@@ -73,6 +74,12 @@ export class LineFields {
     const text = this.json(name);
     new LineFields(this.line, this.values[name] as object).string("type", NAME_LENGTH_MAX);
     return text;
+  }
+
+  meta(name: string): string {
+    const text = this.json(name, META_LENGTH_MAX);
+    if (Object.values(this.values[name] as object).every((value) => typeof value === "string")) return text;
+    throw this.error(name, "an object whose values are strings");
   }
 
   error(name: string, rule: string): Error {

@@ -20,6 +20,7 @@ import type { Turn } from "../../store/turn.ts";
 import { NOTIFICATION_RETRY } from "./limits.ts";
 import { RoundResults } from "./round_results.ts";
 import { PresentTabs, type Tab, type TabReport } from "./tabs.ts";
+import { commonMeta, markMeta } from "../../actor/meta.ts";
 
 /** An actor's presence state, stored as JSON so that the shard's next owner can continue from it. */
 export interface PresenceRecord {
@@ -57,6 +58,8 @@ export class PresenceNotifier {
   #savedJson: string | undefined;
   /** The JSON that was last delivered to the actor, or undefined if that is unknown. */
   #deliveredJson: string | undefined;
+  /** The tabs of the last list that the actor has got, or that the previous owner has stored. */
+  #notifiedTabs: readonly Tab[];
   readonly #rounds: RoundResults<true> = new RoundResults();
   /**
    * The three waits of the loop: `#idleDelay` until the next change or expiry, `#gapDelay` between two notifications,
@@ -73,6 +76,7 @@ export class PresenceNotifier {
     this.#host = host;
     this.#handler = handler;
     this.#hasExisted = hasExisted;
+    this.#notifiedTabs = tabs;
     this.#tabs = new PresentTabs(tabs, host.clock.now());
     this.#idleDelay = this.#delayUntilNextExpiry();
   }
@@ -150,6 +154,7 @@ export class PresenceNotifier {
   async #saveAndNotify(tabs: readonly Tab[]): Promise<void> {
     if (tabs.length > 0) await this.#save({ handler: this.#handler, tabs, hasExisted: this.#hasExisted });
     await this.#notify(tabs);
+    this.#notifiedTabs = tabs;
     if (tabs.length > 0) return;
     await this.#save(undefined);
     this.#hasExisted = false;
@@ -169,6 +174,8 @@ export class PresenceNotifier {
     this.#deliveredJson = list;
     const values: unknown[] = JSON.parse(list).slice(0, PRESENCE_ENTRIES_MAX);
     const notification = { type: this.#handler, values, isComplete: values.length === tabs.length };
+    // A notification is about all tabs that are present or have just left, so it has only the meta that they share.
+    markMeta(notification, commonMeta([...this.#notifiedTabs, ...tabs].map(({ meta }) => meta)));
     try {
       await this.#host.send(markConditional(notification, (isStored) => this.#shouldDeliver(isStored)));
     } catch (error) {

@@ -14,6 +14,8 @@ export interface Tab {
   readonly id: string;
   /** The tab's presence value, as JSON. */
   readonly text: string;
+  /** The meta of the tab's user, as JSON, without `requestId`. */
+  readonly meta?: string | undefined;
   /** The id of the gateway that the tab is connected to. `since` is the time at which it connected. */
   readonly gateway: string;
   readonly since: number;

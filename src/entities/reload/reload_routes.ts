@@ -27,6 +27,7 @@ import { DuplicateDeclarationCheck } from "./declared_twice.ts";
 import { ForwardedFeeds } from "./forwarded_feeds.ts";
 import type { Generation } from "./generation.ts";
 import type { OpenStore } from "./open_store.ts";
+import { metaOf } from "../../actor/meta.ts";
 
 /** The operations that only wait for a workflow, possibly forever. They are reissued after a hot reload. */
 const WAIT_OPERATIONS: readonly string[] = ["wait", "reply"] satisfies WorkflowOperation["name"][];
@@ -126,7 +127,7 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
   /** Converts a message to the library classes and user classes of the generation `target`. */
   messageFor(target: Generation, message: AnyMessage): AnyMessage {
     if (message instanceof Delivery) return target.adopt(this.messageFor(target, message.message), message.origin);
-    return this.#hasOtherClasses(target) ? target.withOwnClasses(message) : message;
+    return this.#hasOtherClasses(target) ? target.withOwnClasses(message, metaOf(message)) : message;
   }
 
   async *list<O extends ListRange, T extends ListItem>(

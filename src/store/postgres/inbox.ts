@@ -30,12 +30,16 @@ const DELETE_IDEMPOTENCY_KEY_SQL =
   `delete from cinema.answered where (stream, id) in (select stream, id from cinema.answered
   where stream = $1 and id = ${idempotencyRecordId("$2::text")} for update skip locked)`;
 
-/** Returns a row if a request to start workflow $1 is in the inbox, or in the outbox of its forwarder's shard $2. */
+/**
+ * Returns a row if a request to start workflow $1 is in the inbox, or in the outbox of its forwarder's shard $2. There
+ * it may begin with its meta; see `tell_text.ts`.
+ */
 const PENDING_START_SQL = `select 1 where exists (select from cinema.inbox
     where verb = 'start' and ${startHashSql("kind || '/' || key")} = ${
       startHashSql("$1::text")
     } and kind || '/' || key = $1)
-  or exists (select from cinema.tell where shard = $2 and target = $1 and starts_with(text, '{"type":"start"'))`;
+  or exists (select from cinema.tell where shard = $2 and target = $1
+    and (starts_with(text, '{"type":"start"') or text like '{"type":{%"},"type":"start"%'))`;
 
 const COUNTS_SQL = "select kind, count(*) from cinema.inbox group by kind";
 

@@ -31,6 +31,8 @@ export interface HistoryOptions extends SendOptions {
 export interface WorkflowHistory<out I = unknown, out R = unknown> {
   /** The workflow's input. */
   readonly input: I;
+  /** The meta of the workflow's start, if it had any. */
+  readonly meta?: Readonly<Record<string, string>>;
   /** The workflow's result. Absent until the function has returned. */
   readonly result?: R;
   /**

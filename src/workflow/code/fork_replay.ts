@@ -62,7 +62,7 @@ async function runTrial(
   key: string,
   time: ReplayClocks,
 ): Promise<TrialReplay> {
-  const { entries, input, scheduledAt } = stored;
+  const { entries, input, meta, scheduledAt } = stored;
   const commands = new Map<string, Command>();
   const called = new Set<string>();
   const current = versions.codeOf(versions.current);
@@ -73,7 +73,7 @@ async function runTrial(
     };
     return current(input, { ...context, call: call as typeof context.call });
   };
-  const options = { ...time, code, key, input, scheduledAt, onIllegalCall: () => {} };
+  const options = { ...time, code, key, input, meta, scheduledAt, onIllegalCall: () => {} };
   const replay = await Replay.run({ ...options, trialCommands: commands }, entries)
     .catch(ignore("A fork is often made for changed code"));
   return { commands, called, isComplete: replay !== undefined };

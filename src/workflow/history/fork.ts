@@ -33,6 +33,7 @@ export interface ForkPage {
    */
   readonly admitted?: number | undefined;
   readonly input: string | undefined;
+  readonly meta?: string | undefined;
   readonly scheduledAt?: number | undefined;
   /**
    * Whether the original ended under the rules of `strict`. If the copied entries include the original's return or
@@ -76,7 +77,7 @@ export interface ForkCopy {
  * @throws {Rejection} If that part cannot be copied.
  */
 export function forkPage(key: string, history: HistoryView, from: string | undefined, after: number): ForkPage {
-  const { input, scheduledAt, endedAt, forks } = history;
+  const { input, meta, scheduledAt, endedAt, forks } = history;
   if (phaseOf(history) === "unstarted") refuseFork("it has not begun, or was deleted");
   if (isUnderWay(history)) {
     refuseFork("it has not ended, so both could run the same steps. Wait for its end, or terminate() it");
@@ -91,7 +92,8 @@ export function forkPage(key: string, history: HistoryView, from: string | undef
   const admitted = repeated.size === 0 ? undefined : all.slice(0, position).filter(isStep).length;
   const isStrict = from === undefined ? undefined : endingFlagsOf(history).isStrict;
   const owner = forks?.find(({ state, undoable }) => state === "made" && undoable !== undefined)?.to;
-  return { after, total: all.length, entries, heard, admitted, input, scheduledAt, isStrict, endedAt, undoable, owner };
+  const start = { input, meta, scheduledAt };
+  return { after, total: all.length, entries, heard, admitted, ...start, isStrict, endedAt, undoable, owner };
 }
 
 const EMPTY_COPY: CopiedHistory = { all: [], position: 0, heard: 0, repeated: new Set(), unkept: [] };

@@ -34,6 +34,8 @@ export interface InboxEnvelope {
   readonly outlasts?: "start" | "message" | undefined;
   /** For a start: see `PendingStart.dueAt`. */
   readonly dueAt?: number | undefined;
+  /** For a start: its meta, as JSON, in case it causes the next run. */
+  readonly meta?: string | undefined;
 }
 
 /** Messages that the code has not taken yet, oldest first. */

@@ -87,6 +87,7 @@ export function historyPage(history: HistoryView, { from, limit, withOutlook }: 
     result: outcomeOf(history)?.value,
     failedStep: outcomeOf(history)?.refusal?.step,
     version: `${history.version}`,
+    meta: history.meta === undefined ? undefined : JSON.parse(history.meta),
     failedRuns,
     nextStart: nextStart && { startedAt: nextStart.keptAt, input: nextStart.input },
     forkOf: history.origin?.key,

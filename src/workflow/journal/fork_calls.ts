@@ -36,7 +36,9 @@ export interface RepeatedCall {
 
 /** What the journal knows of a fork before the trial replay. */
 export interface StoredForkFacts
-  extends Pick<ForkCalls, "callers" | "isUndone" | "family">, Pick<HistoryView, "input" | "scheduledAt" | "endedAt"> {
+  extends
+    Pick<ForkCalls, "callers" | "isUndone" | "family">,
+    Pick<HistoryView, "input" | "meta" | "scheduledAt" | "endedAt"> {
   /** See `CopiedHistory.unkept`. */
   readonly unkept: readonly string[];
   /** The entries that the trial replay needs, as a fork would copy them. */
@@ -64,7 +66,7 @@ export interface UncopiedCommand {
 
 /** Collects the callers and children that matter when the workflow `key` is forked from the command `from`. */
 export function collectForkFacts(key: string, history: HistoryView, from: string | undefined): StoredForkFacts {
-  const { entries, input, scheduledAt, endedAt, watchers = {}, forks = [] } = history;
+  const { entries, input, meta, scheduledAt, endedAt, watchers = {}, forks = [] } = history;
   const { position = -1, heard = 0, unkept = [] } = from === undefined ? {} : copiedBefore(history, from);
   const states = commandStatesOf(history);
   const later = entries.flatMap((entry, at): UncopiedCommand | [] => {
@@ -84,6 +86,7 @@ export function collectForkFacts(key: string, history: HistoryView, from: string
     family: [...new Set([key, ...originals, ...forks.map(({ to }) => to)])],
     unkept,
     input,
+    meta,
     scheduledAt,
     endedAt,
     entries: replayed,

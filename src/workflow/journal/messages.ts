@@ -32,7 +32,7 @@ type MessageKeptEvent = Omit<InboxEnvelope, "type"> & { readonly type: "messageK
  */
 export function acceptMessage(turn: JournalTurn, envelope: InboxEnvelope, isEarly: boolean | undefined): void {
   const { history } = turn;
-  const { message, ticket, dueAt, outlasts = hasNextRun(history) ? "message" : undefined } = envelope;
+  const { message, meta, ticket, dueAt, outlasts = hasNextRun(history) ? "message" : undefined } = envelope;
   const isStarted = phaseOf(history) !== "unstarted";
   if (!isStarted && !isEarly) throw messageRejection("notBegun");
   if (refusesMessages(history) && !outlasts) {
@@ -43,9 +43,8 @@ export function acceptMessage(turn: JournalTurn, envelope: InboxEnvelope, isEarl
   const at = turn.now;
   turn.change(() => {
     if (outlasts) {
-      turn.persist(
-        { type: "messageKept", message, ticket, behind, at, dueAt, outlasts } satisfies EveryField<MessageKeptEvent>,
-      );
+      const kept = { type: "messageKept", message, ticket, behind, at, dueAt, outlasts, meta } as const;
+      turn.persist(kept satisfies EveryField<MessageKeptEvent>);
     } else turn.persist({ type: "enqueued", message, ticket, behind, at });
     if (!turn.host.awaitsReaction(turn.ctx.key, history)) deliverNextMessage(turn);
   });

@@ -15,6 +15,7 @@ import type { AnyMessage } from "../../message.ts";
 import { MessageRefusedError } from "../../errors/message_errors.ts";
 import type { PoolOptions, Routing } from "../../pool_options.ts";
 import { refuseUnknown } from "../../../base/options/check_options.ts";
+import { pinMeta } from "../../meta.ts";
 
 /** One worker of a pool. */
 export interface PoolWorker {
@@ -146,12 +147,12 @@ export class PoolAddr implements Loaded {
 
   writable(): WritableStream<AnyMessage> {
     return new WritableStream<AnyMessage>({
-      write: async (message, { signal }) => {
+      write: pinMeta(async (message, { signal }) => {
         const result = await this.doSend(message, { signal });
         if (result === "closed") throw closedError(this.id, typeOf(message));
         if (result === "full") throw fullError(this, message);
         if (result === "refused") throw refusedError(this, message);
-      },
+      }),
     });
   }
 
