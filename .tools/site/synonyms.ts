@@ -100,7 +100,6 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "answer-later": "noreply, deferred reply",
     "cancel-an-ask": "cancellation token, ask timeout, call timeout",
     "find-an-actor-in-the-registry": "receptionist, whereis, actor selection, actor path, named process, via tuple",
-    "middleware": "call filter, interceptor",
     "stop-one-actor-or-stop-all-actors": "kill actor, stop actor, poison pill, graceful stop",
   },
   "actors/actors_by_key": {
@@ -126,6 +125,9 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "failure-detection": "failure detector, phi accrual, downing, unreachable node",
     "no-crdts-or-node-roles": "distributed data, replicator",
     "clusters": "silo, distributed actors, several servers, multiple machines",
+  },
+  "actors/meta_and_hooks": {
+    "meta": "request context, context propagation, metadata, baggage, correlation id",
   },
   "actors/remote_actors": {
     "remote-actors": "remoting, RPC, gRPC, distributed Erlang, Artery",
@@ -275,7 +277,6 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "hand-a-steps-work-to-a-thread": "sandboxed processor",
   },
   "reference/actors": {
-    "asynclocalstorage": "request context, context propagation",
     "the-mailbox": "priority mailbox, mailbox size, mailbox capacity",
     "least-busy-routing": "smallest mailbox",
   },
