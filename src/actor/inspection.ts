@@ -10,6 +10,7 @@ import { markOf } from "./mailbox_options.ts";
 import type { ActivitySweep } from "./runtime/reporting/activity_sweep.ts";
 import type { Cell } from "./runtime/life/cell.ts";
 import type { Children } from "./runtime/life/children.ts";
+import { concurrentOf, maxConcurrentOf } from "./runtime/running/concurrent.ts";
 import type { Runtime } from "./runtime/life/runtime.ts";
 
 /**
@@ -17,7 +18,7 @@ import type { Runtime } from "./runtime/life/runtime.ts";
  *
  * - `"starting"`: its `started` has not settled, and no message is handled yet;
  * - `"idle"`: it has nothing to do;
- * - `"busy"`: a handler or hook has not settled, or messages are queued;
+ * - `"busy"`: a handler, a hook or concurrent work has not settled, or messages are queued;
  * - `"restarting"`: it has failed, and waits for its backoff or its siblings, or its `started` has not settled yet;
  * - `"stopping"`: a stop was requested; it takes no messages, but may still handle those that it has.
  */
@@ -49,6 +50,10 @@ export interface ActorView {
    * The time in milliseconds for which the promise of a handler or hook has been pending; undefined if there is none.
    */
   readonly busyMs: number | undefined;
+  /** How many works of `ctx.concurrently` are running. */
+  readonly concurrent: number;
+  /** At this number of works the actor takes no message; it may be `Infinity`. */
+  readonly maxConcurrent: number;
   /** How many children it has. */
   readonly childCount: number;
 }
@@ -144,12 +149,15 @@ function viewOf(cell: Cell): ActorView {
     taken: mailboxIfAny === undefined ? 0 : mailboxIfAny.taken - mailboxIfAny.polls,
     restarts: cell.loop.restarts,
     busyMs,
+    concurrent: concurrentOf(cell),
+    maxConcurrent: maxConcurrentOf(cell),
     childCount: childrenIfAny?.size ?? 0,
   };
 }
 
-function statusOf({ isAlive, loop, busyMs, queued }: Cell): ActorStatus {
+function statusOf(cell: Cell): ActorStatus {
+  const { isAlive, loop, busyMs, queued } = cell;
   if (!isAlive) return "stopping";
   if (loop.stage !== "running") return loop.stage;
-  return busyMs !== undefined || queued > 0 ? "busy" : "idle";
+  return busyMs !== undefined || queued > 0 || concurrentOf(cell) > 0 ? "busy" : "idle";
 }

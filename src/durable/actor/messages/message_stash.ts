@@ -130,7 +130,11 @@ export class MessageStash {
     const outerMessage = this.#redoing;
     for (const next of this.#takeAll()) {
       const { late, received } = this.#redoing = next;
-      if (late.signal.aborted) continue;
+      if (late.signal.aborted) {
+        // The hooks of `around` still wait for it.
+        late.reject(late.signal.reason);
+        continue;
+      }
       try {
         const reply = await this.#handle(received);
         if (reply !== late) late.resolve(reply);
