@@ -250,7 +250,7 @@ Deno.test("a preview leaves out the workflows to which its action cannot apply, 
 
   const { workflows }: WorkflowsDocument = await read("workflows.json?kind=order");
   const marked = workflows.filter(({ isIrreversible }) => isIrreversible).map(({ key }) => key);
-  assertEquals(marked.sort(), ["shipped", "shipped, refused", "shipping"]);
+  assertEquals(marked.sort(), ["shipped", "shipped, done", "shipped, refused", "shipping", "shipping, terminated"]);
   const reached = {
     "retry": ["failing"],
     "retry&version=2": unfinished,
@@ -258,7 +258,7 @@ Deno.test("a preview leaves out the workflows to which its action cannot apply, 
     "pause": unfinished.filter((key) => key !== "paused"),
     "wake": unfinished.filter((key) => key !== "paused"),
     "resume": ["paused"],
-    "rerun": ["calls", "fork", "refused", "shipping, terminated"],
+    "rerun": ["calls", "fork", "refused"],
     "cancel": ["failing", "paused", "waiting"],
   };
   for (const [action, expected] of Object.entries(reached)) {

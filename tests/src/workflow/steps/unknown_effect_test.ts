@@ -1,6 +1,6 @@
 // An irreversible step that has used up its tries holds its workflow, if its failure could undo a step.
 
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../mod.ts";
 import type { WorkflowOptions } from "../../../../src/durable/mod.ts";
 import { holdCauseOf } from "../../../../src/entities/spi.ts";
@@ -241,4 +241,30 @@ test("retry() with another version grants a held step no attempt", async () => {
     assertEquals(await job.retry({ version: "1" }), true);
     assertEquals(await shop.stateOf(job, clock), HELD);
   }, { ...world, options: { version: "1", older: { 0: shop.order() } } as never });
+});
+
+test("rerun() is refused after a terminate at a step that may have shipped, and fork() repeats only that step", async () => {
+  const shop = new Shop();
+  await live(shop.order(), async (job, clock, entities) => {
+    await job.start(1);
+    await clock.advance(HOUR);
+    await job.terminate();
+    await assertRejects(() => job.rerun(), Rejection, 'the irreversible step "ship", which may have taken effect');
+    shop.isUp = true;
+    await job.fork("again", { from: "ship" });
+    assertEquals(await shop.stateOf(at(entities, "again"), clock), { kind: "done", attempts: 3, refunds: 0 });
+    const rows = await Array.fromAsync(entities.list(Jobs), ({ status, isIrreversible }) => [status, isIrreversible]);
+    assertEquals(Object.fromEntries(rows), { done: true, undone: true });
+  });
+});
+
+test("rerun() repeats an order whose irreversible step was failed by hand", async () => {
+  const shop = new Shop();
+  await live(shop.order(), async (job, clock) => {
+    await job.start(1);
+    await clock.advance(HOUR);
+    await job.skip("ship", new Rejection("No parcel"));
+    await clock.advance(HOUR);
+    assertEquals(await job.rerun(), true);
+  });
 });
