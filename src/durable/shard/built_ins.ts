@@ -11,7 +11,7 @@ import type { RouterContext } from "./entity_router.ts";
 import { warn } from "../../base/log.ts";
 import { textOf } from "../../base/data/error_text.ts";
 
-/** A built-in actor kind. Its actors must get all their inputs from messages, because any node may run them. */
+/** A built-in actor kind. Any node may run its actors, so their inputs come only from messages and the store. */
 export interface BuiltIn {
   /** The stored name, which begins with `cinema.`. */
   readonly name: string;
@@ -24,7 +24,7 @@ export interface BuiltIn {
  * reply. They are stored and sent to other nodes, so neither a handler nor a field may be renamed.
  */
 export type MessagesHandledBy<A, K = Exclude<keyof A, keyof AnyDurable>> = K extends keyof A & string
-  ? A[K] extends (fields: infer F, ctx: never) => infer R ? { readonly type: K } & F & Message<R> : never
+  ? A[K] extends (fields: infer F, ctx: never) => infer R ? { readonly type: K } & F & Message<Awaited<R>> : never
   : never;
 
 /** Returns a built-in kind, or a promise for it while its code has to be loaded. */

@@ -8,7 +8,7 @@ import type { DurableProbe } from "../../actor/runtime/reporting/instrument.ts";
 import type { RowBudget } from "../collection/row_budget.ts";
 import { StoreError } from "../../keyed/errors.ts";
 import type { RunStore } from "../../store/runs.ts";
-import type { CodeVersionStore, ProjectionStore } from "../../store/store.ts";
+import type { CodeVersionStore, ProjectionStore, ShardStore } from "../../store/store.ts";
 import type { KeyRange } from "../../keyed/key_range.ts";
 import type { BuiltIns } from "./built_ins.ts";
 import type { Features, Hosting } from "./features.ts";
@@ -37,6 +37,10 @@ export interface RouterContext extends KeyedContext {
   readonly suspectLog: SuspectLog;
   readonly builtIns: BuiltIns;
   readonly features: Features;
+  /** See {@linkcode EntityRouter.keys}. */
+  readonly storedKeys: EntityRouter["keys"];
+  /** Returns the store of the shard that has an actor, for reads. Any node may call it. */
+  readonly storeOf: (entityId: string) => ShardStore;
 }
 
 /** A router that has a store, and so also runs durable actors and workflows. */

@@ -22,18 +22,26 @@ import { type EncodedStatus, type SchedulerMessage, SCHEDULES } from "./schedule
 export const WAITING_NAMED: unique symbol = Symbol("waiting runs to name");
 
 /**
- * Returns a handle to the named schedule of a workflow kind. `now` returns the store's time.
+ * Returns a handle to the named schedule of a workflow kind. `now` returns the store's time. The observer
+ * passes `backfillKey`, an idempotency key, for a handle with which it makes only one backfill.
  *
  * @throws {TypeError | RangeError} If the name is invalid.
  */
-export function scheduleRef(routes: Routes, kind: string, name: string, now: () => number): Schedule<unknown> {
+export function scheduleRef(
+  routes: Routes,
+  kind: string,
+  name: string,
+  now: () => number,
+  backfillKey?: string,
+): Schedule<unknown> {
   if (checkKey(name).length > SCHEDULE_NAME_LENGTH_MAX) {
     throw new RangeError(
       `Cannot name a schedule with ${name.length} characters: the limit is ${SCHEDULE_NAME_LENGTH_MAX}`,
     );
   }
+  if (backfillKey !== undefined) checkKey(backfillKey);
   const entityId = entityIdOf(SCHEDULES.name, entityIdOf(kind, name));
-  const actor = EntityAddress.of<SchedulerMessage>(routes, entityId);
+  const actor = EntityAddress.of<SchedulerMessage>(routes, entityId, backfillKey);
   const send: typeof actor.send = async (message, options) => {
     refuseUnknown(KNOWN_OPTIONS.schedule, options);
     return await actor.send(message as never, options) as never;

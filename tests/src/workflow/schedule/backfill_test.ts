@@ -81,6 +81,25 @@ for (const isShared of [false, true]) {
       assertEquals(await results, ["deleted", "sent", "sent"]);
     }, { store, clock });
   });
+
+  test(`a backfill queues only the times whose runs have not ended${isShared ? ", in a shared store" : ""}`, async () => {
+    const clock = new ManualClock(9.5 * HOUR);
+    const store = isShared ? onlyShared(sharedStoreOf(new AuditedStore(), clock)) : new AuditedStore();
+    const hours: number[] = [];
+    await live(noting(hours, 1_000), async (_, __, entities) => {
+      const schedule = scheduleOf(entities);
+      await schedule.set(hourly);
+      await schedule.backfill(HOUR, 8 * HOUR);
+      await clock.advance(MINUTE);
+      // This stores the key of a workflow that has not started.
+      await at(entities, `s@${new Date(9 * HOUR).toISOString()}`).send({ type: "note" } as never, { early: true });
+      const keys = await schedule.backfill(0, 9 * HOUR);
+      const { running, waiting } = (await schedule.status())!;
+      assertEquals({ times: keys.length, running, waiting }, { times: 10, running: [keys[0]!], waiting: 1 });
+      await clock.advance(MINUTE);
+      assertEquals(hours, [1, 2, 3, 4, 5, 6, 7, 8, 0, 9]);
+    }, { store, clock });
+  });
 }
 
 test("a backfill in a pause also starts the waiting runs of its range, in the order of their times", async () => {
