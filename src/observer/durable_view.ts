@@ -3,7 +3,14 @@
  * @module
  */
 
-import type { DurableEvent, DurableStores, DurableView, ProjectionView, WorkflowView } from "../entities/spi.ts";
+import {
+  type DurableEvent,
+  type DurableStores,
+  type DurableView,
+  type ProjectionView,
+  withoutAdvice,
+  type WorkflowView,
+} from "../entities/spi.ts";
 import { type Clock, copyOf, unixMs } from "../actor/spi.ts";
 import { KINDS_MAX, PROJECTIONS_MAX, STORE_TROUBLES_MAX, WORKFLOWS_MAX } from "./limits.ts";
 import { Paced } from "./paced.ts";
@@ -162,7 +169,7 @@ function troubleOf(
       return { kind, about: idText(`/${event.workflow}/${event.key}`), error };
     }
     case "held":
-      return { kind, about: idText(`/${event.workflow}/${event.key}`), error: event.error.message };
+      return { kind, about: idText(`/${event.workflow}/${event.key}`), error: withoutAdvice(event.error.message) };
     case "warning":
       return { kind, about: idText(`/${event.workflow}/${event.key}`), error: event.text };
     case "schedule-skipped": {
@@ -211,7 +218,7 @@ function workflowOf({ workflow, key, status, step, done, error, tries }: Workflo
     status,
     step: step === undefined ? null : nameText(step),
     done,
-    error: error === undefined ? null : errorText(error),
+    error: error === undefined ? null : errorText(withoutAdvice(error)),
     tries: tries ?? 0,
   };
 }

@@ -141,7 +141,7 @@ export const ADMIN_CHECKS: readonly Check[] = [
       await page.getByRole("button", { name: "Rerun all" }).click();
       await dialog.getByText("1 left out (a fork has taken over its work): b").waitFor();
       await dialog.getByRole("button", { name: "Rerun 2 workflows" }).click();
-      await dialog.getByText("Finished: 2 changed.").waitFor();
+      await dialog.getByText("Finished: 2 rerun.").waitFor();
       for (const key of ["a", "b-fork", "c", "d"]) await entities.at(Payments, key).result();
       assertEquals(charged.sort().join(""), "aabccdd");
     },
@@ -193,7 +193,7 @@ export const ADMIN_CHECKS: readonly Check[] = [
       await dialog.getByRole("button", { name: "Fork 1 workflow" }).click();
       await from.fill("ship");
       await dialog.getByRole("button", { name: "Fork 1 workflow" }).click();
-      await dialog.getByText("Finished: 1 changed").waitFor();
+      await dialog.getByText("Finished: 1 forked").waitFor();
       await entities.at(Orders, "plain-fork").result();
 
       await enter(world, "workflow?kind=order&key=refunded");

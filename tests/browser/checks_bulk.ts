@@ -124,7 +124,7 @@ export const BULK_CHECKS: readonly Check[] = [
         };
       }`);
       await press(dialog, "Delete 50 workflows");
-      await dialog.getByText("32 of 50: 32 changed").waitFor();
+      await dialog.getByText("32 of 50: 32 deleted").waitFor();
       await page.keyboard.press("Escape");
       await dialog.getByText("Stopped, 32 of 50.").waitFor();
       await checkLooks(page, "stopped");

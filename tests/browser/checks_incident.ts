@@ -78,7 +78,7 @@ export const INCIDENT_CHECKS: readonly Check[] = [
       isDown = false;
       await press(rows.first(), "Rerun all");
       await press(page.getByRole("dialog"), "Rerun 12 workflows");
-      await page.getByText("Finished: 12 changed.").waitFor();
+      await page.getByText("Finished: 12 rerun.").waitFor();
       await confirm(page, "Close");
       await page.locator("#troubles-count", { hasText: /^11$/ }).waitFor();
       for (let n = 0; n < 12; n++) await entities.at(Mails, `${n}`).result();

@@ -54,8 +54,8 @@ export const OUTCOME_CHECKS: readonly Check[] = [
       await go(newcomers);
       await packing(10);
       await press(dialog, "Cancel 10 workflows");
-      await dialog.getByText("Finished: 7 changed, 3 unchanged.").waitFor();
-      await dialog.getByText("3 left alone (it has moved on since the preview): 0, 1, 2").waitFor();
+      await dialog.getByText("Finished: 7 cancelled, 3 unchanged.").waitFor();
+      await dialog.getByText("3 left alone (each has moved on since the preview): 0, 1, 2").waitFor();
       assertEquals((await dialog.innerText()).match(/late-|pause/g), null);
       await checkLooksOnPhoneToo(page, "outcome_result");
 
@@ -75,10 +75,10 @@ export const OUTCOME_CHECKS: readonly Check[] = [
       await until(async () => await entities.count(Orders, { status: "undone" }) === 10);
       await enter(world, "workflows?kind=order&status=undone");
       await press(page, "Rerun all");
-      await dialog.getByText(/^3 left out \(it would repeat an irreversible step/).waitFor();
+      await dialog.getByText(/^3 left out \(each could repeat an irreversible step/).waitFor();
       await checkLooksOnPhoneToo(page, "outcome_rerun");
       await press(dialog, "Rerun 7 workflows");
-      await dialog.getByText("Finished: 7 changed.").waitFor();
+      await dialog.getByText("Finished: 7 rerun.").waitFor();
     },
   },
   {
@@ -201,6 +201,30 @@ export const OUTCOME_CHECKS: readonly Check[] = [
       await showTimes("2026-01-04");
       await confirm(page, "Backfill 1 time");
       await page.getByText("Backfilling 1 time of daily").waitFor();
+    },
+  },
+  {
+    name: "outcomes: a backfill around finished runs shows its one running run, and its one waiting run",
+    observer: ADMIN,
+    async run(world) {
+      await using entities = await Entities.open(world.system, { store: new MemoryStore() });
+      entities.host(Orders, async (_, { key, receive }) => void (key.includes("01-01T") && await receive("go")));
+      const daily = entities.schedule(Orders, "daily");
+      await daily.set({ cron: "0 7 * * *" });
+      await daily.backfill(new Date("2026-01-02"), new Date("2026-01-10"));
+      await until(async () => await entities.count(Orders, { status: "done" }) === 8);
+      const page = await enter(world, "schedules");
+      const dialog = page.getByRole("dialog");
+      await press(page, "Backfill");
+      await dialog.getByLabel("From").fill("2026-01-01");
+      await dialog.getByLabel(/^To/).fill("2026-01-10");
+      await press(dialog, "Show the times");
+      await confirm(page, "Backfill 2 times");
+      await page.locator('td[data-title="Running"]').getByRole("link", { name: "2026-01-01T07:00:00.000Z" }).waitFor();
+      assertEquals(await page.locator('td[data-title="Waiting"]').innerText(), "1");
+      await checkLooksOnPhoneToo(page, "outcome_backlog");
+      await press(page, "Delete");
+      await dialog.getByText("This drops 1 waiting run:").waitFor();
     },
   },
 ];

@@ -65,7 +65,7 @@ export const PREVIEW_CHECKS: readonly Check[] = [
       await checkLooksOnPhoneToo(page, "preview_steps");
       await reach("1", "notify");
       await press(dialog, "Cancel 6 workflows");
-      await dialog.getByText("Finished: 5 changed, 1 unchanged.").waitFor();
+      await dialog.getByText("Finished: 5 cancelled, 1 unchanged.").waitFor();
       await dialog.getByText("1 left alone (it has changed since the preview): 1").waitFor();
       await checkLooks(page, "preview_result");
     },
@@ -92,7 +92,7 @@ export const PREVIEW_CHECKS: readonly Check[] = [
       await press(page, "Cancel all");
       await page.getByText("2 left out (an irreversible step has begun)").waitFor();
       await press(page.getByRole("dialog"), "Cancel 1 workflow");
-      await page.getByText("Finished: 1 changed.").waitFor();
+      await page.getByText("Finished: 1 cancelled.").waitFor();
     },
   },
   {

@@ -77,7 +77,7 @@ const TLS_CHECK: Check = {
     await tab.goto(`https://127.0.0.1:${proxy.addr.port}/ops/?token=${TOKEN}#/workflows?status=running`);
     await press(tab, "Cancel all");
     await press(tab.getByRole("dialog"), "Cancel 3 workflows");
-    await tab.getByText("Finished: 3 changed").waitFor();
+    await tab.getByText("Finished: 3 cancelled").waitFor();
     assertEquals(await entities.count(Orders, { status: "undone" }), 3);
     const cookies = await page.context().cookies();
     assertEquals(cookies.map(({ secure, path }) => ({ secure, path })), [{ secure: true, path: "/ops" }]);

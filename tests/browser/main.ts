@@ -17,8 +17,10 @@ import { BULK_CHECKS } from "./checks_bulk.ts";
 import { CHAT_CHECKS } from "./checks_chat.ts";
 import { DURABLE_CHECKS } from "./checks_durable.ts";
 import { GATEWAY_CHECKS } from "./checks_gateway.ts";
+import { HOLD_CHECKS } from "./checks_holds.ts";
 import { INCIDENT_CHECKS } from "./checks_incident.ts";
 import { LOAD_CHECKS } from "./checks_load.ts";
+import { LOST_ANSWER_CHECKS } from "./checks_lost_answers.ts";
 import { ON_CALL_CHECKS } from "./checks_on_call.ts";
 import { OPERATOR_CHECKS } from "./checks_operator.ts";
 import { OUTCOME_CHECKS } from "./checks_outcomes.ts";
@@ -54,6 +56,8 @@ const CHROMIUM_CHECKS = [
   BULK_CHECKS,
   PREVIEW_CHECKS,
   OUTCOME_CHECKS,
+  HOLD_CHECKS,
+  LOST_ANSWER_CHECKS,
   QUEUE_CHECKS,
   OPERATOR_CHECKS,
   ON_CALL_CHECKS,

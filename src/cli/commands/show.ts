@@ -113,7 +113,7 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: KindAnd
     ["Cancellation", flow.isCancelPending && "pending: its steps are undone as soon as the hold ends"],
     ["Failed step", flow.failedStep],
     ["Error", flow.error?.split("\n")],
-    ["Remedy", flow.status === "held" && remedyText(adviceFor(flow.error))],
+    ["Remedy", flow.status === "held" && remedyText(flow.advice ?? adviceFor(flow.error))],
     ["Stack", flow.held?.stack?.split("\n").map((line) => line.trim())],
     ["Attempts", flow.tries !== undefined && `${flow.tries}`],
     ["Next attempt", timeText(flow.retryAt)],

@@ -74,5 +74,6 @@ export function tagsText(tags: Readonly<Record<string, string>> = {}): string {
 
 /** The remedy for a hold, with the options that it needs on the command line. */
 export function remedyText({ remedy, decision }: HoldAdvice): string {
+  if (decision === "unmarked-call") return `${remedy} To keep them, use "cinema skip" with --step and --undo.`;
   return decision === "unknown-effect" ? `${remedy} To fail it, use "cinema skip" with --reject.` : remedy;
 }

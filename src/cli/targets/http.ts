@@ -25,8 +25,6 @@ export class Refusal extends Error {
 /** The statuses with which a server, or a proxy before it, says that it cannot answer now. */
 const UNAVAILABLE = [502, 503, 504];
 
-const UNKNOWN_OUTCOME = 'The change may or may not have been stored: check with "cinema show"';
-
 /** A client of one observer. */
 export class Http {
   /** Where the observer is mounted. It has no secret, so errors can show it. */
@@ -56,16 +54,24 @@ export class Http {
     const pairs = Object.entries(parameters).flatMap(([name, value]) => {
       return [value ?? []].flat().map((item) => [name, `${item}`]);
     });
-    return await this.#json(this.stream(`${route}?${new URLSearchParams(pairs)}`));
+    const value = parsed(await textIn(this.stream(`${route}?${new URLSearchParams(pairs)}`)));
+    if (value === undefined) throw this.notAnObserver("its response is not a JSON object");
+    return value as T;
   }
 
-  /** Makes a change. It is sent only once, because it may have been made even if the request fails. */
-  async post<T>(route: string, body: object): Promise<T> {
+  /**
+   * Makes a change. It is sent only once, because it may have been made even if the request fails. The error then names
+   * the `command` that shows whether it was.
+   */
+  async post<T>(route: string, body: object, command: string): Promise<T> {
     try {
-      return await this.#json(this.stream(route, JSON.stringify(body)));
+      const answer = parsed(await textIn(this.stream(route, JSON.stringify(body))));
+      if (answer === undefined) throw new UnavailableError(`The answer of ${this.url} is incomplete`);
+      return answer as T;
     } catch (cause) {
       if (!(cause instanceof UnavailableError)) throw cause;
-      throw new Error(`${cause.message}. ${UNKNOWN_OUTCOME}`, { cause });
+      const advice = `The change may or may not have been stored: check with "cinema ${command}" before you repeat it`;
+      throw new Error(`${cause.message}. ${advice}`, { cause });
     }
   }
 
@@ -107,12 +113,6 @@ export class Http {
     return new Error(`${this.url} is not an observer: ${what}. Use the URL under which its page opens`);
   }
 
-  async #json<T>(chunks: AsyncIterable<Uint8Array>): Promise<T> {
-    const value = parsed(await new Blob(await Array.fromAsync(chunks) as Uint8Array<ArrayBuffer>[]).text());
-    if (value === undefined) throw this.notAnObserver("its response is not a JSON object");
-    return value as T;
-  }
-
   #errorOf({ status, headers }: Response, text: string): Error {
     const error = parsed(text)?.["error"];
     const isPlain = headers.get("content-type")?.startsWith("text/plain") ?? false;
@@ -121,7 +121,8 @@ export class Http {
       const why = this.#token === undefined ? "needs a token" : "has refused the token";
       return new Error(`${this.url} ${why}: set CINEMA_TOKEN to the token of its observer`);
     }
-    if (UNAVAILABLE.includes(status)) {
+    // Some proxies have statuses of their own for an answer that they have not got, such as 524.
+    if (UNAVAILABLE.includes(status) || (status >= 500 && typeof error !== "string")) {
       return new UnavailableError(typeof error === "string" ? error : `${this.url} is unavailable: ${said}`);
     }
     if (typeof error === "string") return new Refusal(status, error);
@@ -130,6 +131,10 @@ export class Http {
     const advice = target === undefined ? "" : `. It redirects to ${target}, and redirects are not followed`;
     return new Error(`${this.url} answers with ${said}${advice}`);
   }
+}
+
+async function textIn(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  return await new Blob(await Array.fromAsync(chunks) as Uint8Array<ArrayBuffer>[]).text();
 }
 
 function parsed(text: string): Record<string, unknown> | undefined {

@@ -6787,15 +6787,21 @@ async function readRoute(route, query) {
   return await (await checked(await fetch(url, { signal: AbortSignal.timeout(READ_MS) }))).json();
 }
 
+/** An answer that says for certain how a request has failed. After any other error, it may have taken effect. */
+class Refusal extends Error {}
+
+/** A new id for a repair. Over plain HTTP, a browser has no \`randomUUID\`. */
+function newRequestId() {
+  return crypto.getRandomValues(new Uint32Array(4)).join("-");
+}
+
 /**
- * Asks for a repair, and yields its progress.
- * @param {object} repair
+ * Asks for a repair, and yields its progress. The server recognizes a repeat by its id and its body.
+ * @param {{ id: string, body: object }} request
  * @param {AbortSignal} signal Stops a repair of many workflows.
  * @returns {AsyncGenerator<RepairProgress>}
  */
-async function* sendRepair(repair, signal) {
-  // A browser resends a request whose connection breaks. Over plain HTTP it has no \`randomUUID\`.
-  const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
+async function* sendRepair({ id, body: repair }, signal) {
   const headers = { "content-type": "application/json", "cinema-request": id };
   const init = { method: "POST", headers, body: JSON.stringify(repair) };
   const { body } = await checked(await fetch("repair.json", { ...init, signal }));
@@ -6826,11 +6832,14 @@ function problemOf(error, form) {
 /** @param {Response} response */
 async function checked(response) {
   if (response.ok) return response;
-  if (response.status === 401) throw new Error("You are signed out. Reload the page to sign in.");
-  const type = response.headers.get("content-type") ?? "";
-  if (type.startsWith("application/json")) throw new Error((await response.json()).error);
+  const { status, headers } = response;
+  if (status === 401) throw new Refusal("You are signed out. Reload the page to sign in.");
+  const type = headers.get("content-type") ?? "";
+  const { error, isCertain } = type.startsWith("application/json") ? await response.json() : {};
+  const said = type.startsWith("text/plain") ? await response.text() : error;
   // A proxy may answer with a whole page of its own.
-  throw new Error(type.startsWith("text/plain") ? await response.text() : \`The server answered \${response.status}.\`);
+  const message = typeof said === "string" && said !== "" ? said : \`The server answered \${status}.\`;
+  throw status < 500 || isCertain === true ? new Refusal(message) : new Error(message);
 }
 
 // indexed_actors.js
@@ -6933,6 +6942,8 @@ function drawStepCounts({ steps = [], distinctSteps = 0, healthy = 0 }, choose) 
 // repair_dialog.js
 /**
  * The dialog through which every change goes: what will happen and to how many, a confirmation, and the progress.
+ *
+ * A dialog sends one request, however often it is confirmed, until it has an answer.
  * @module
  */
 
@@ -6941,6 +6952,7 @@ function drawStepCounts({ steps = [], distinctSteps = 0, healthy = 0 }, choose) 
  * @typedef {object} Repair
  * @property {string} verb What the button says.
  * @property {string} [confirm] What it says for one, where the verb alone could mean "go back".
+ * @property {string} [outcome] What the result calls the workflows that it has changed, as in "cancelled".
  * @property {string} subject What is changed, as in "order/17".
  * @property {string} effect What will happen.
  * @property {string} [warning] Its main danger, which gets a line of its own.
@@ -6956,8 +6968,11 @@ function drawStepCounts({ steps = [], distinctSteps = 0, healthy = 0 }, choose) 
  *   workflows. It gets the filter as the operator has narrowed it.
  * @property {URLSearchParams | undefined} [narrowed] The part of the \`filter\` that is chosen at first.
  * @property {boolean} [isFinal] Whether it cannot be taken back.
+ * @property {boolean} [needsIdempotencyKey] Whether it creates work, so that a late repeat would create more.
  * @property {(body: Record<string, unknown>) => void} [done] Called when it has been made.
  */
+
+/** @typedef {{ id: string, body: Record<string, unknown> }} RepairRequest */
 
 /**
  * @typedef {object} Preview
@@ -7005,6 +7020,8 @@ class RepairDialog {
   #hasVersion = false;
   /** What is shown for the present inputs. @type {Preview | undefined} */
   #preview;
+  /** The request whose answer was lost. The dialog sends no other. @type {RepairRequest | undefined} */
+  #unanswered;
 
   /** @param {Repair} repair */
   constructor(repair) {
@@ -7150,40 +7167,77 @@ class RepairDialog {
     const given = Object.fromEntries(names.map((name) => [name, filter?.getAll(name)]));
     const { count, seenAt, keys } = this.#counted ?? {};
     const many = filter && { filter: given, count, seenAt, keys };
-    const isVoid = new FormData(this.#form).get("result") === "" || undefined;
-    return { ...body, ...Object.fromEntries(fields), isVoid, ...many };
+    const isVoid = new FormData(this.#form).get("result") === "";
+    return { ...body, ...Object.fromEntries(fields), ...isVoid && { isVoid }, ...many };
+  }
+
+  #newRequest() {
+    const id = newRequestId();
+    // The server knows an id for two minutes, and without a shared store only until it restarts.
+    const key = this.#repair.needsIdempotencyKey && { idempotencyKey: \`observer-\${id}\` };
+    return { id, body: { ...this.#body(), ...key } };
   }
 
   async #run() {
+    /** @type {RepairRequest} */
+    let request;
+    try {
+      request = this.#unanswered ?? this.#newRequest();
+    } catch (error) {
+      return await this.#showRefusal(error);
+    }
     /** @type {RepairProgress | undefined} */
     let progress;
+    this.#setRunning(true);
+    this.#status.replaceChildren(this.#filter === undefined ? "" : "Starting…");
     try {
-      const body = this.#body();
-      this.#setRunning(true);
-      if (this.#filter !== undefined) this.#status.replaceChildren("Starting…");
-      for await (progress of sendRepair(body, this.#stop.signal)) this.#showProgress(progress);
+      for await (progress of sendRepair(request, this.#stop.signal)) this.#showProgress(progress);
       if (!progress?.isOver) throw new Error("The connection was lost before the action finished.");
-      if (this.#repair.filter === undefined && !progress.held) this.#succeed(body, progress);
     } catch (error) {
-      const problem = this.#stop.signal.aborted
-        ? \`Stopped\${this.#shareOf(progress)}. Changes that were in progress may still take effect.\`
-        : problemOf(error, this.#form);
       if (progress === undefined) this.#status.replaceChildren();
+      if (!this.#stop.signal.aborted) {
+        // The refusal of a repeat says nothing about the first attempt.
+        const isRefused = error instanceof Refusal && this.#unanswered === undefined;
+        return isRefused ? await this.#showRefusal(error) : this.#offerRepeat(request, error);
+      }
+      const problem = \`Stopped\${this.#shareOf(progress)}. Changes that were in progress may still take effect.\`;
       this.#status.append(errorBlock({ error: problem }));
+    } finally {
+      REPAIRS.dispatchEvent(new Event("repaired"));
     }
     this.#setRunning(false);
-    REPAIRS.dispatchEvent(new Event("repaired"));
-    if (progress === undefined && !this.#stop.signal.aborted) {
-      // It was refused, perhaps because more workflows match by now.
-      if (this.#filter !== undefined) await this.#countMatches(this.#filter, ...this.#status.children);
-      return;
-    }
+    if (progress?.isOver && this.#filter === undefined && !progress.held) return this.#succeed(request.body, progress);
     setText(this.#title, \`\${this.#repair.verb.replace(/ of$/, "")}: \${outcomeOf(progress)}\`);
     show(this.#effect, false);
     show(this.#fields, false);
     show(this.#confirm, false);
     setText(this.#back, "Close");
     this.#back.focus();
+  }
+
+  /** @param {unknown} error */
+  async #showRefusal(error) {
+    this.#setRunning(false);
+    const problem = errorBlock({ error: problemOf(error, this.#form) });
+    // Perhaps more workflows match by now.
+    if (this.#filter === undefined) this.#status.replaceChildren(problem);
+    else await this.#countMatches(this.#filter, problem);
+  }
+
+  /**
+   * Keeps a request that may have taken effect. Its inputs stay locked, and its workflows are not counted again.
+   * @param {RepairRequest} request
+   * @param {unknown} error
+   */
+  #offerRepeat(request, error) {
+    this.#unanswered = request;
+    this.#setRunning(false);
+    this.#fields.disabled = true;
+    const repeat = \`Confirming again repeats the same request\${this.#filter ? ", for the same workflows" : ""}.\`;
+    const doubt = box("p", "reason warn", box("strong", "", "This may have taken effect."), \` \${repeat}\`);
+    this.#status.append(errorBlock({ error: problemOf(error, this.#form) }), doubt);
+    setText(this.#back, "Close");
+    this.#confirm.focus();
   }
 
   /** How many of several workflows were handled. @param {RepairProgress | undefined} progress */
@@ -7208,12 +7262,13 @@ class RepairDialog {
       box("div", "hold", errorBlock({ error: \`\${key}: \${error}\` }), box("p", "", remedy))
     );
     // "Held" alone would suggest that the cancel has had no effect.
-    if (held > 0 && this.#repair.body["action"] === "cancel") remedies.unshift(box("p", "", UNDONE_AFTER_REPAIR));
+    const awaitsUndo = holds.some(({ decision }) => decision !== "unmarked-call");
+    if (awaitsUndo && this.#repair.body["action"] === "cancel") remedies.unshift(box("p", "", UNDONE_AFTER_REPAIR));
     if (this.#repair.filter === undefined) return this.#status.replaceChildren(...remedies);
     const now = Object.entries(statuses).map(([status, n]) => \`\${count(n)} \${status.replace(",", " and ")}\`);
     const handled = changed + unchanged + failed;
     const counts = [
-      (changed > held || held === 0) && \`\${count(changed - held)} changed\`,
+      (changed > held || held === 0) && \`\${count(changed - held)} \${this.#repair.outcome ?? "changed"}\`,
       held > 0 && \`\${count(held)} held\`,
       unchanged > 0 && \`\${count(unchanged)} unchanged\`,
       failed > 0 && \`\${count(failed)} failed\`,
@@ -7256,7 +7311,13 @@ class RepairDialog {
 function drawSpared(kind, { reason, count: total, keys }, how) {
   const links = keys.flatMap((key, at) => [at === 0 ? ": " : ", ", linkTo("workflow", { kind, key }, key)]);
   const isCut = keys.length > 0 && total > keys.length;
-  return box("p", "", \`\${count(total)} \${how} (\${reason})\`, ...links, isCut && ", …");
+  return box("p", "", \`\${count(total)} \${how} (\${total > 1 ? forEach(reason) : reason})\`, ...links, isCut && ", …");
+}
+
+/** Rewords a reason, such as "it has ended", for several workflows. @param {string} reason */
+function forEach(reason) {
+  if (reason.startsWith("it ")) return \`each \${reason.slice("it ".length)}\`;
+  return /\\bits?\\b/.test(reason) ? \`for each, \${reason}\` : reason;
 }
 
 /** How a repair has ended, for the title of its dialog. @param {RepairProgress | undefined} progress */
@@ -7300,17 +7361,20 @@ const SKIP_RUNS_UNDO = "Skipping a step runs its undo, even if the step had no e
 const WORKFLOW_REPAIRS = {
   retry: {
     verb: "Retry",
+    outcome: "retried",
     effect: "The workflow tries again as soon as it can. Completed steps are not repeated, but running ones start " +
       "again.",
     warning: "Fix the cause first. If the step's tries are limited, another failure uses one up.",
   },
   skip: {
     verb: "Skip step",
+    outcome: "skipped",
     effect: "The step counts as done, with the result that you enter.",
     isFinal: true,
   },
   fail: {
     verb: "Fail step",
+    outcome: "made to fail",
     effect: "The step fails as if it had thrown a Rejection. Unless the code catches that, the earlier steps are " +
       "undone.",
     warning: "Check that the step has had no effect, and that no late attempt can still have one. Otherwise, an " +
@@ -7319,17 +7383,32 @@ const WORKFLOW_REPAIRS = {
   },
   skipUndo: {
     verb: "Skip undo",
+    outcome: "skipped",
     effect: "The undo counts as done, and is not tried again.",
+    isFinal: true,
+  },
+  undoSteps: {
+    verb: "Undo the steps",
+    effect: "The steps before the child are undone, although the child's irreversible step stays in effect.",
+    warning: "If that step is a shipment, the order is then both shipped and refunded.",
+    isFinal: true,
+  },
+  keepSteps: {
+    verb: "Keep the steps",
+    effect: "The steps before the child are never undone, and the workflow cannot be rerun. Later steps are undone.",
+    warning: "If the child has only sent a mail, the customer stays charged for an order that has failed.",
     isFinal: true,
   },
   pause: {
     verb: "Pause",
+    outcome: "paused",
     effect: "Running attempts finish. Further steps, retries, undos and messages wait until you resume the workflow.",
     warning: "Any children keep running. Timeouts keep running too, and can cancel the workflow during the pause.",
   },
-  resume: { verb: "Resume", effect: "The paused workflow continues." },
+  resume: { verb: "Resume", outcome: "resumed", effect: "The paused workflow continues." },
   cancel: {
     verb: "Cancel",
+    outcome: "cancelled",
     confirm: "Cancel workflow",
     effect: "The workflow is cancelled, and so are the children that only it is waiting for, except in a " +
       "shield. Completed steps that have an undo are undone in reverse order.",
@@ -7339,6 +7418,7 @@ const WORKFLOW_REPAIRS = {
   },
   terminate: {
     verb: "Terminate",
+    outcome: "terminated",
     effect: "The workflow ends immediately, and so do the children that only it is waiting for. A running attempt " +
       "may still take effect.",
     warning: "Unlike a cancel, this undoes nothing. Undos that have not run yet are dropped.",
@@ -7346,12 +7426,14 @@ const WORKFLOW_REPAIRS = {
   },
   rerun: {
     verb: "Rerun",
+    outcome: "rerun",
     effect: "The workflow starts over with the same key and its latest input, and its history is erased.",
     warning: "Completed steps are repeated with new idempotency keys, so whatever was not undone happens twice.",
     isFinal: true,
   },
   fork: {
     verb: "Fork",
+    outcome: "forked",
     effect: "Starts a new workflow with the same input and the newest code. It keeps the results before the chosen " +
       "step.",
     warning: "That step and the later ones run again, with new idempotency keys. Check that they have left no " +
@@ -7359,6 +7441,7 @@ const WORKFLOW_REPAIRS = {
   },
   delete: {
     verb: "Delete",
+    outcome: "deleted",
     effect: "The history and the result are deleted permanently.",
     warning: "If the key is started again, even by a repeated request, its steps run again.",
     isFinal: true,
@@ -7368,8 +7451,14 @@ const WORKFLOW_REPAIRS = {
 /** @type {Record<string, string>} */
 const VERBS_FOR_MANY = { skip: "Skip a step of", fail: "Fail a step of", skipUndo: "Skip an undo of" };
 
-/** The requests of the repairs that are a kind of skip. @type {Record<string, object>} */
-const SKIPS = { skip: { action: "skip" }, fail: { action: "skip" }, skipUndo: { action: "skip", isUndo: true } };
+/** The requests of the repairs that have no action of their own. @type {Record<string, object>} */
+const STEP_REQUESTS = {
+  skip: { action: "skip" },
+  fail: { action: "skip" },
+  skipUndo: { action: "skip", isUndo: true },
+  undoSteps: { action: "retry" },
+  keepSteps: { action: "skip" },
+};
 
 /** What these repairs do instead if the deployed code cannot replay a workflow. @type {Record<string, string>} */
 const WITHOUT_MATCHING_CODE = {
@@ -7393,7 +7482,8 @@ const WITHOUT_MATCHING_CODE = {
  * @property {boolean} [isPrimary]
  * @property {string | undefined} [warning] The main danger, if it depends on the workflow.
  * @property {HoldAdvice | undefined} [advice] What helps the workflow, or one of the workflows, if it is held.
- * @property {Part[]} [notes] The other caveats that apply.
+ * @property {Part[] | (() => Part[])} [notes] The other caveats that apply. A function is called as the dialog opens.
+ * @property {Record<string, unknown>} [body] Further fields of the request.
  * @property {Repair["alternative"]} [alternative]
  * @property {Repair["narrowed"]} [narrowed]
  */
@@ -7405,13 +7495,13 @@ const WITHOUT_MATCHING_CODE = {
  * @param {ButtonOptions} [options]
  */
 function workflowButton(action, target, options = {}) {
-  const { label, isPrimary, warning, advice, alternative, narrowed, notes = [] } = options;
+  const { label, isPrimary, warning, advice, alternative, narrowed, body, notes = [] } = options;
   const { kind } = target;
   const repair = WORKFLOW_REPAIRS[action];
   const { key, seenAt } = "key" in target ? target : {};
   const which = "key" in target ? { subject: \`\${kind}/\${key}\` } : { subject: target.subject, filter: target.filter };
   const verb = (key === undefined ? VERBS_FOR_MANY[action] : undefined) ?? repair.verb;
-  const subject = action in SKIPS && key !== undefined ? \`of \${which.subject}\` : which.subject;
+  const subject = action in STEP_REQUESTS && key !== undefined ? \`of \${which.subject}\` : which.subject;
   /** @param {Record<string, unknown>} body */
   const done = ({ to }) => {
     if (typeof to === "string") location.hash = addressOf("workflow", { kind, key: to });
@@ -7429,8 +7519,8 @@ function workflowButton(action, target, options = {}) {
       done,
       narrowed,
       ...alternative && { alternative },
-      body: { action, ...SKIPS[action], kind, key, seenAt },
-      fields: [...notes, ...fieldsOf(action, key, options)],
+      body: { action, ...STEP_REQUESTS[action], kind, key, seenAt, ...body },
+      fields: [...typeof notes === "function" ? notes() : notes, ...fieldsOf(action, key, options)],
     });
   return actionButton(
     label ?? (key === undefined ? \`\${verb} all\` : verb),
@@ -7459,6 +7549,11 @@ function searchesErrors(filter) {
 /** Whether a workflow is held by its code, so that it has no step to skip. @param {WorkflowDocument} workflow */
 function isHeldByCode({ status, entries }) {
   return status === "held" && !entries.some((entry) => entry.status === "held");
+}
+
+/** Whether a stuck entry is at its undo, so that its step cannot be skipped. @param {ShownHistoryEntry} entry */
+function isAtUndo({ status, endedAt, failures }) {
+  return status === "undoing" || endedAt !== undefined || failures?.at(-1)?.isUndo === true;
 }
 
 /**
@@ -7642,6 +7737,7 @@ const SCHEDULE_REPAIRS = {
   trigger: {
     verb: "Trigger",
     effect: "Starts one extra run now. If a run is still in progress, the schedule's busy option applies.",
+    needsIdempotencyKey: true,
   },
 };
 
@@ -8111,14 +8207,16 @@ function drawSlowQueue({ kind, waiting, oldestMs, isPaused }) {
 }
 
 /** What sets some or all of a group's workflows apart. @param {TroubleGroup} group */
-function drawCaveats({ source, count: total, irreversible, cancelPending }) {
+function drawCaveats({ source, count: total, irreversible, cancelPending, advice }) {
   /** @type {(some: number | undefined, text: string) => HTMLElement | false} */
   const caveat = (some, text) =>
     some !== undefined && box("p", "some soft", \`\${some < total ? \`\${count(some)} of them \` : ""}\${text}\`);
   const limit = source === "failed"
     ? "cannot be rerun: an irreversible step has succeeded"
     : "cannot be cancelled: an irreversible step has begun";
-  const pending = "will be undone after the hold: a cancellation is pending";
+  const pending = advice?.decision === "unmarked-call"
+    ? "cancelled, and waiting for your decision"
+    : "will be undone after the hold: a cancellation is pending";
   return [caveat(irreversible, limit), caveat(cancelPending, pending)];
 }
 
@@ -8221,22 +8319,21 @@ function drawGroup(group, known, undone) {
 
 /** @param {string} kind */
 function startButton(kind) {
-  const open = () => {
-    const keyFor = idempotencyKeys();
+  const open = () =>
     confirmRepair({
       verb: "Start",
       subject: \`a new "\${kind}" workflow\`,
       effect: "The workflow runs as if your application had started it. The input is not checked against its type.",
       body: { action: "start", kind },
+      needsIdempotencyKey: true,
       fields: [
         field("Key", { name: "key", required: "" }),
         jsonField("Input as JSON (leave empty for none)", "input", ""),
       ],
-      request: ({ key, input }) => keyFor({ key, input: input === undefined ? input : parseJson(input, "The input") }),
+      request: ({ key, input }) => ({ key, input: input === undefined ? input : parseJson(input, "The input") }),
       news: ({ key }) => \`Started \${kind}/\${key}\`,
       done: ({ key }) => location.hash = addressOf("workflow", { kind, key: \`\${key}\` }),
     });
-  };
   return actionButton("Start workflow", open);
 }
 
@@ -8246,7 +8343,6 @@ function startButton(kind) {
  */
 function sendButton({ kind, key }, { type, match, isPrimary } = {}) {
   const open = () => {
-    const keyFor = idempotencyKeys();
     const matched = match === undefined ? "" : JSON.stringify(match, null, 2);
     confirmRepair({
       verb: "Send",
@@ -8254,12 +8350,13 @@ function sendButton({ kind, key }, { type, match, isPrimary } = {}) {
       effect: "The workflow gets the message as if your application had sent it. Its fields are not checked, and " +
         "it cannot be taken back.",
       body: { action: "send", kind, key },
+      needsIdempotencyKey: true,
       fields: [
         field("Message type", { name: "type", value: type ?? "", required: "" }),
         jsonField("Other fields as a JSON object (optional)", "fields", matched),
         match !== undefined && box("p", "soft", "The workflow waits for a message that has these fields."),
       ],
-      request: ({ type, fields = "{}" }) => keyFor({ message: { type, ...parseFields(fields) } }),
+      request: ({ type, fields = "{}" }) => ({ message: { type, ...parseFields(fields) } }),
       news: ({ message }) => \`Sent "\${/** @type {{ type: string }} */ (message).type}" to \${kind}/\${key}\`,
     });
   };
@@ -8291,6 +8388,7 @@ function backfillButton(kind, schedule, { from = -Infinity, until = Infinity, ti
       warning:
         "Runs that were deleted, by hand or by the option keep, are repeated. Choose only times that were missed.",
       body: { action: "backfill", kind, schedule },
+      needsIdempotencyKey: true,
       fields: [
         bounds.length > 0 &&
         box("p", "", \`The schedule has times only \${bounds.join(" ")}. No run starts outside them.\`),
@@ -8364,18 +8462,6 @@ function parseFields(text) {
   return fields;
 }
 
-/** Adds the same key to equal requests, so that confirming again after a lost response has no second effect. */
-function idempotencyKeys() {
-  /** @type {Map<string, string>} */
-  const keys = new Map();
-  return (/** @type {Record<string, unknown>} */ request) => {
-    const text = JSON.stringify(request);
-    // \`randomUUID\` is missing on pages that are served over plain HTTP.
-    if (!keys.has(text)) keys.set(text, \`observer-\${crypto.getRandomValues(new Uint32Array(4)).join("-")}\`);
-    return { ...request, idempotencyKey: keys.get(text) };
-  };
-}
-
 // background_views.js
 /**
  * What works in the background: schedules and projections.
@@ -8407,6 +8493,7 @@ async function schedulesView(query, known) {
       return [link, " ", badge(last.outcome ?? "running"), errorLines(last.error)];
     },
     "Input": known.data && (({ input }) => valueLine(input)),
+    "Running": schedules.some(({ running }) => running > 0) && drawRunning,
     "Waiting": schedules.some(({ waiting }) => waiting > 0) && (({ waiting }) => count(waiting)),
     "Skipped": ({ skipped }) => count(skipped),
     "Actions": (known.control || known.admin) &&
@@ -8447,6 +8534,13 @@ function drawNextRun({ next, timeZone, every }, now) {
   const showsZone = every === undefined && inZone !== datesIn([next], undefined)[0];
   const zoned = showsZone && box("p", "soft", \`\${inZone} in \${timeZone}\`);
   return [when(next, now), " ", now - next > OVERDUE_MS && badge("overdue"), zoned];
+}
+
+/** The runs that have not ended. In a backfill, they are older than the last run. @param {ScheduleRow} schedule */
+function drawRunning({ kind, name, running, runningKeys: [key] }) {
+  if (key === undefined) return "0";
+  const link = linkTo("workflow", { kind, key }, key.slice(\`\${name}@\`.length));
+  return running === 1 ? link : [link, box("p", "soft", \`and \${count(running - 1)} more\`)];
 }
 
 /** A schedule's interval or cron expression, followed by its dates. @param {ScheduleRow} schedule */
@@ -9254,12 +9348,14 @@ function drawEntry(entry, workflow, known) {
   const isAwaited = entry.kind === "receive" && entry.status === "pending";
   const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
   const isSkippable = !hasEnded(status) && !isHeldByCode(workflow) && /^(step|call)$/.test(entry.kind) &&
-    /^(pending|failing|held|undoing)$/.test(entry.status);
+    /^(pending|failing|held|undoing)$/.test(entry.status) &&
+    // The two remedies of this hold are above the timeline.
+    !(entry.status === "held" && workflow.advice?.decision === "unmarked-call");
   const isFirstOfMany = entries.some((other) => other.name === \`\${name}#2\`);
   const buttons = [
     !hasEnded(status) && entry.kind === "sleep" && entry.status === "pending" && wakeButton(workflow, entry),
-    isSkippable && skipButton(entry.status === "undoing" ? "skipUndo" : "skip", workflow, workflow, entry),
-    isSkippable && entry.status === "held" && entry.hasUndo !== false &&
+    isSkippable && skipButton(isAtUndo(entry) ? "skipUndo" : "skip", workflow, workflow, entry),
+    isSkippable && entry.status === "held" && !isAtUndo(entry) && entry.hasUndo !== false &&
     skipButton("skipUndo", workflow, workflow, entry),
     hasEnded(status) && entry.kind === "step" &&
     workflowButton("fork", workflow, { step: isFirstOfMany ? \`\${name}#1\` : name, label: "Fork from here" }),
@@ -9307,6 +9403,101 @@ function drawPages(first, end, total) {
   );
 }
 
+// undo_notes.js
+/**
+ * What the dialogs of a cancel and of a failed step say about the steps that are then undone.
+ * @module
+ */
+
+
+/** How many running descendants a dialog reads, to find one that has an irreversible step. */
+const DESCENDANTS_READ_MAX = 50;
+
+/** @typedef {{ kind: string, key: string }} Child */
+
+/**
+ * What a cancel would do to this workflow.
+ * @param {WorkflowDocument} workflow
+ * @returns {Part[]}
+ */
+function cancelNotes(workflow) {
+  const { parent, isFailing, isPaused, step } = workflow;
+  return [
+    ...undoNotes(workflow),
+    isFailing && box("p", "", \`If "\${step}" is inside a race, map or shield, the undos may wait for its retries.\`),
+    isPaused && box("p", "", "The workflow is paused, so its undos wait until you resume it."),
+    parent &&
+    box("p", "", "If its parent ", linkTo("workflow", parent), " waits for it, cancel the parent to undo both."),
+  ];
+}
+
+/**
+ * Which steps are undone if this workflow is, and which are not.
+ * @param {WorkflowDocument} workflow
+ * @returns {Part[]}
+ */
+function undoNotes({ entries, total, advice }) {
+  const done = entries.filter(({ status }) => status === "done" || status === "skipped");
+  const undoable = done.filter(({ hasUndo }) => hasUndo);
+  const begun = entries.filter(({ kind, status }) => kind === "step" && /^(pending|failing)$/.test(status));
+  const title = advice?.needsOtherCode ? "Will be undone only by the matching code:" : "Will be undone:";
+  return [
+    drawChildren(entries),
+    drawSteps(title, undoable.filter(({ isKept }) => !isKept)),
+    drawSteps("May still be tried, and will then be undone:", begun.filter(({ hasUndo }) => hasUndo)),
+    drawSteps("Will not be undone (before an irreversible step):", undoable.filter(({ isKept }) => isKept)),
+    drawSteps("Will not be undone (no undo):", done.filter(({ hasUndo }) => hasUndo === false)),
+    entries.length < total && box("p", "soft", "These lists cover only the steps on this page of the timeline."),
+  ];
+}
+
+/**
+ * @param {string} title
+ * @param {readonly ShownHistoryEntry[]} steps
+ */
+function drawSteps(title, steps) {
+  const names = steps.map(({ name }) => name).reverse();
+  return names.length > 0 && box("p", "", box("strong", "", title), \` \${names.join(", ")}\`);
+}
+
+/**
+ * A warning about a child's irreversible step, which is filled in once the children have been read.
+ * @param {readonly ShownHistoryEntry[]} entries
+ */
+function drawChildren(entries) {
+  const node = Object.assign(box("p", "reason warn"), { hidden: true });
+  findIrreversibleChild(entries).then((child) => {
+    if (child === undefined) return;
+    const effect = " has reached an irreversible step, which is neither stopped nor taken back. Unless its call has " +
+      "an undo or the option irreversible, the undos of the steps before it are held until you decide.";
+    node.append("The child ", linkTo("workflow", child), effect);
+    node.hidden = false;
+  });
+  return node;
+}
+
+/**
+ * @param {readonly ShownHistoryEntry[]} entries
+ * @returns {Promise<Child | undefined>}
+ */
+async function findIrreversibleChild(entries) {
+  let calls = entries.filter(({ kind }) => kind === "call");
+  for (let left = DESCENDANTS_READ_MAX; calls.length > 0;) {
+    const ended = calls.find(({ hasLastingEffect }) => hasLastingEffect);
+    if (ended !== undefined) return ended.target;
+    const running = calls.filter(({ status }) => status === "pending").slice(0, left);
+    left -= running.length;
+    /** @type {(WorkflowDocument | undefined)[]} */
+    const children = await Promise.all(
+      running.map(({ target }) => readRoute("workflow", queryOf({ ...target })).catch(() => undefined)),
+    );
+    const child = children.find((child) => child?.irreversibleStep !== undefined);
+    if (child !== undefined) return child;
+    calls = children.flatMap((child) => child?.entries.filter(({ kind }) => kind === "call") ?? []);
+  }
+  return undefined;
+}
+
 // workflows_view.js
 /**
  * The workflows of a kind, as the store lists them, and the repairs for all that match the filter.
@@ -9336,6 +9527,9 @@ const PAUSE_KEEPS_SLOT = "The queue still admits paused workflows, so they can u
 
 const STEP_FINDS_TROUBLES = "The filter by step finds only workflows that are failing or held at that step, or were " +
   "undone by it. It misses those that run or hang there without an error.";
+
+/** A row has only the text of its hold to tell that it is at an undo. */
+const HELD_AT_UNDO = /^(".*" cannot be undone: |the undo of ")/;
 
 /** @type {StoredView} */
 async function workflowsView(given, known) {
@@ -9453,6 +9647,7 @@ function mayApply(action, { workflows, next }) {
   if (action === "fail") return workflows.some(({ advice }) => advice?.decision === "unknown-effect");
   if (next !== undefined) return true;
   if (action === "cancel") return workflows.some(({ isIrreversible }) => !isIrreversible);
+  if (action === "skip" && workflows.every(({ error = "" }) => HELD_AT_UNDO.test(error))) return false;
   return !action.startsWith("skip") || workflows.some(({ status, steps }) => status !== "held" || steps);
 }
 
@@ -9545,6 +9740,16 @@ const CHILDREN_ASKED_MAX = 3;
 /** Pending \`receive\` calls that get a button above the history. */
 const WAITS_LISTED_MAX = 4;
 
+/** The remedies for two holds, in the words of the buttons below them. @type {Record<string, string>} */
+const INSTRUCTIONS = {
+  "unknown-effect": 'Check in the other system whether the step has taken effect. If it has, choose "Skip step", and ' +
+    'enter its result. If it has not, and cannot any more, choose "Fail step". "Retry" makes one more attempt, with ' +
+    "the same idempotency key.",
+  "unmarked-call": 'If the steps before the child must stay, as after a shipment, choose "Keep the steps". If they ' +
+    'must be undone all the same, as after a mail, choose "Undo the steps". To decide in the code, give the call ' +
+    "the option irreversible, as true or false.",
+};
+
 /** @type {StoredView} */
 async function workflowView(query, known) {
   /** @type {WorkflowDocument} */
@@ -9561,7 +9766,7 @@ async function workflowView(query, known) {
   ];
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
-    workflow.isCancelPending && drawPendingCancel(),
+    workflow.isCancelPending && workflow.advice?.decision !== "unmarked-call" && drawPendingCancel(),
     drawReason(workflow, known) || await drawChildTrouble(workflow, known),
     drawIrreversible(workflow),
     drawAwaited(workflow, known),
@@ -9581,15 +9786,19 @@ function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent, waits, advice } = workflow;
   const send = known.admin && !hasEnded(status) && status !== "undoing" && !workflow.isCancelPending &&
     sendButton({ kind, key });
-  const rerun = known.admin && status === "undone" && !hasPassedIrreversible(workflow) &&
+  const rerun = known.admin && status === "undone" && !workflow.isIrreversible &&
     rerunButton(workflow, known, { step: failedLastStep(workflow) });
   if (!known.control) return [send || rerun || readOnlyNote(known)];
-  if (hasEnded(status)) return [rerun, workflowButton("fork", workflow), workflowButton("delete", workflow)];
+  if (hasEnded(status)) {
+    const fork = workflowButton("fork", workflow, { step: interruptedStep(workflow) });
+    return [rerun, fork, workflowButton("delete", workflow)];
+  }
   return [
     waits === "delay" && wakeButton(workflow),
     send,
     workflowButton(isPaused ? "resume" : "pause", workflow, { isPrimary: isPaused }),
-    status !== "undoing" && !workflow.isIrreversible && workflowButton("cancel", workflow, { advice, notes: cancelNotes(workflow) }),
+    status !== "undoing" && !workflow.isIrreversible &&
+    workflowButton("cancel", workflow, { advice, notes: () => cancelNotes(workflow) }),
     workflowButton("terminate", workflow, {
       notes: [
         parent &&
@@ -9607,9 +9816,14 @@ function drawPendingCancel() {
 }
 
 /** Whether an irreversible step has succeeded, and not only begun. @param {WorkflowDocument} workflow */
-function hasPassedIrreversible({ irreversibleStep, entries }) {
-  const status = entries.find(({ name }) => name === irreversibleStep)?.status ?? "done";
+function hasPassedIrreversible({ irreversibleStep, entries, isTerminated }) {
+  const { status = isTerminated ? "unknown" : "done" } = entries.find(({ name }) => name === irreversibleStep) ?? {};
   return irreversibleStep !== undefined && (status === "done" || status === "skipped");
+}
+
+/** The irreversible step at which a workflow was terminated, if any. @param {WorkflowDocument} workflow */
+function interruptedStep(workflow) {
+  return workflow.isTerminated && !hasPassedIrreversible(workflow) ? workflow.irreversibleStep : undefined;
 }
 
 /**
@@ -9617,14 +9831,26 @@ function hasPassedIrreversible({ irreversibleStep, entries }) {
  * @returns {Part}
  */
 function drawIrreversible(workflow) {
-  const { irreversibleStep: step, status } = workflow;
-  const hasPassed = hasPassedIrreversible(workflow);
-  if (step === undefined || status === "done" || (status === "undone" && !hasPassed)) return false;
-  const title = hasPassed ? \`Past the irreversible step "\${step}".\` : \`The irreversible step "\${step}" has begun.\`;
-  const effect = hasPassed
-    ? "The workflow cannot be cancelled or rerun, and the steps before this one are never undone."
-    : "The workflow cannot be cancelled, unless this step fails for good.";
-  return keyed("irreversible", box("section", "reason calm", html("h3", {}, title), box("p", "", effect)));
+  const { irreversibleStep: step, status, keptFor, advice } = workflow;
+  /** @type {(tone: string, title: string, text: string) => HTMLElement} */
+  const notice = (tone, title, text) =>
+    keyed("irreversible", box("section", \`reason \${tone}\`, html("h3", {}, title), box("p", "", text)));
+  if (interruptedStep(workflow) !== undefined) {
+    const text = 'The workflow cannot be rerun. Check in the other system. If the step has had no effect, "Fork" ' +
+      "runs it again, and keeps the steps before it.";
+    return notice("warn", \`The irreversible step "\${step}" may have taken effect.\`, text);
+  }
+  if (keptFor !== undefined) {
+    const title = \`The steps before the child "\${keptFor}" were kept.\`;
+    return notice("calm", title, "The child has run an irreversible step, so the workflow cannot be rerun.");
+  }
+  if (step === undefined || status === "done") return false;
+  if (hasPassedIrreversible(workflow) || status === "undone") {
+    const text = "The workflow cannot be cancelled or rerun, and the steps before this one are never undone.";
+    return notice("calm", \`Past the irreversible step "\${step}".\`, text);
+  }
+  const text = "The workflow cannot be cancelled, unless this step fails for good.";
+  return advice?.decision !== "unknown-effect" && notice("calm", \`The irreversible step "\${step}" has begun.\`, text);
 }
 
 /**
@@ -9636,31 +9862,6 @@ function drawIrreversible(workflow) {
 function failedLastStep({ entries, total, failedStep }) {
   const last = entries.find(({ index }) => index === total - 1);
   return last?.kind === "step" && last.name === failedStep ? failedStep : undefined;
-}
-
-/**
- * What a cancel would do to this workflow.
- * @param {WorkflowDocument} workflow
- * @returns {Part[]}
- */
-function cancelNotes({ entries, total, parent, isFailing, isPaused, step, advice }) {
-  const done = entries.filter(({ status }) => status === "done" || status === "skipped");
-  const begun = entries.filter(({ kind, status }) => kind === "step" && /^(pending|failing)$/.test(status));
-  /** @type {(title: string, some: typeof entries, hasUndo: boolean) => Part} */
-  const list = (title, some, hasUndo) => {
-    const names = some.filter((entry) => entry.hasUndo === hasUndo).map(({ name }) => name).reverse();
-    return names.length > 0 && box("p", "", box("strong", "", title), \` \${names.join(", ")}\`);
-  };
-  return [
-    list(advice?.needsOtherCode ? "Will be undone only by the matching code:" : "Will be undone:", done, true),
-    list("May still be tried, and will then be undone:", begun, true),
-    list("Will not be undone (no undo):", done, false),
-    entries.length < total && box("p", "soft", "These lists cover only the steps on this page of the timeline."),
-    isFailing && box("p", "", \`If "\${step}" is inside a race, map or shield, the undos may wait for its retries.\`),
-    isPaused && box("p", "", "The workflow is paused, so its undos wait until you resume it."),
-    parent &&
-    box("p", "", "If its parent ", linkTo("workflow", parent), " waits for it, cancel the parent to undo both."),
-  ];
 }
 
 /**
@@ -9689,9 +9890,9 @@ function drawReason(workflow, { at, control }) {
       isPrimary: status === "held" && !advice?.needsOtherCode && !isInDoubt,
       notes: [isPaused && box("p", "", "No step or undo starts until you resume the workflow.")],
     }),
-    (entry !== undefined || isFailing) && entry?.status !== "undoing" &&
+    (entry !== undefined || isFailing) && !(entry && isAtUndo(entry)) &&
       skipButton("skip", workflow, workflow, entry),
-    isInDoubt && workflowButton("fail", workflow, { step }),
+    isInDoubt && workflowButton("fail", workflow, { step, notes: () => undoNotes(workflow) }),
     mayBeUndo && skipButton("skipUndo", workflow, workflow, entry),
   );
   // In the dialog of a skip, this advice would come after the work was done.
@@ -9703,11 +9904,21 @@ function drawReason(workflow, { at, control }) {
     const title = "Held: the workflow needs other code than is deployed.";
     return reason("bad", title, errorBlock(held ?? { error }), box("p", "", advice.remedy), repairs);
   }
+  if (advice?.decision === "unmarked-call") {
+    // In a branch that has lost its race, the undo is a step of its own.
+    const skipped = entry === undefined || isAtUndo(entry) ? { isUndo: true } : { isVoid: true };
+    const keep = workflowButton("keepSteps", workflow, { body: { step, ...skipped } });
+    const undo = workflowButton("undoSteps", workflow);
+    const title = "Held: a child has run an irreversible step. Should the steps before it be undone?";
+    const instruction = box("p", "", control ? INSTRUCTIONS["unmarked-call"] : advice.remedy);
+    return reason("bad", title, errorBlock({ error }), instruction, control && box("div", "actions", keep, undo));
+  }
   if (advice?.decision !== undefined) {
     const title = isInDoubt
       ? \`Held: the step "\${step}" may or may not have taken effect.\`
       : \`Held: a retry of the step "\${step}" has sent an actor identical messages.\`;
-    return reason("bad", title, errorBlock({ error }), box("p", "", advice.remedy), repairs);
+    const instruction = control && isInDoubt ? INSTRUCTIONS["unknown-effect"] : advice.remedy;
+    return reason("bad", title, errorBlock({ error }), box("p", "", instruction), repairs);
   }
   if (status === "held") {
     const title = entry === undefined ? "Held: the workflow's code cannot continue." : \`Held at the step "\${step}".\`;

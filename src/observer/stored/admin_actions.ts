@@ -104,7 +104,7 @@ async function send(body: Body, inventory: KindFinder, shown: Disclosure): Promi
 }
 
 async function backfill(body: Body, inventory: KindFinder): Promise<RepairProgress> {
-  const query = RequestFields.of(body, ["action", ...BACKFILL_NAMES]);
+  const query = RequestFields.of(body, ["action", "idempotencyKey", ...BACKFILL_NAMES]);
   const { from, to, newTimes } = await planBackfill(inventory, query);
   const kind = await inventory.scheduledKind(query.required("kind"));
   const name = query.required("schedule");
@@ -114,8 +114,8 @@ async function backfill(body: Body, inventory: KindFinder): Promise<RepairProgre
   const newKeys = first ?? planned;
   const range = { from: new Date(from).toISOString(), to: new Date(to).toISOString() };
   const record = recorder(kind, "backfill", name, { schedule: name, ...range });
-  const keys = await kind.view.schedule(workflow(kind.name), name).backfill(new Date(from), new Date(to), TIMED)
-    .catch(record.failed);
+  const schedule = kind.view.schedule(workflow(kind.name), name, query.text("idempotencyKey"));
+  const keys = await schedule.backfill(new Date(from), new Date(to), TIMED).catch(record.failed);
   record.done({ runs: keys.length });
   return { ...ONE_CHANGED, ...newKeys.length === 0 && { changed: 0, unchanged: 1 }, keys, newKeys };
 }

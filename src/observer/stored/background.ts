@@ -16,8 +16,8 @@ import type { Disclosure } from "./disclosure.ts";
 import type { OverridesDocument, QueueLimits, QueueRow, ScheduleRow, SchedulesDocument } from "./documents.ts";
 import { type RequestFields, RouteError, straySpaceIn } from "./query.ts";
 
-/** How many waiting runs of a schedule are listed by key. */
-const WAITING_KEYS_MAX = 20;
+/** How many running runs of a schedule are listed by key, and how many waiting ones. */
+const RUN_KEYS_MAX = 20;
 
 /** Reads `queues.json`. */
 export async function listQueues(
@@ -116,14 +116,16 @@ async function scheduleOf({ name: kind, view }: ReachedKind, name: string, shown
     workflow(kind),
     name,
   )
-    .status({ timeout: READ_TIMEOUT_MS, ...{ [WAITING_NAMED]: WAITING_KEYS_MAX } });
+    .status({ timeout: READ_TIMEOUT_MS, ...{ [WAITING_NAMED]: RUN_KEYS_MAX } });
   if (status === undefined) return [];
   const { cron, every, from, until, timeZone, busy, missed, isPaused, next, last, waiting, waitingKeys, skipped } =
     status;
   const input = shown.excerpt("input", status.input, EXCERPT_ROW_CHARS);
   const rules = { cron, every, from, until, timeZone, busy, missed };
   const isEnded = (!isPaused && next === undefined) || undefined;
-  const row = { kind, name, ...rules, isPaused, isEnded, next, last, waiting, waitingKeys, skipped, input };
+  const runningKeys = status.running.slice(0, RUN_KEYS_MAX);
+  const runs = { last, running: status.running.length, runningKeys, waiting, waitingKeys, skipped };
+  const row = { kind, name, ...rules, isPaused, isEnded, next, ...runs, input };
   return [view.isHosted(kind) ? row : { ...row, isUnhosted: true }];
 }
 

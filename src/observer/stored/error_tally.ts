@@ -3,7 +3,7 @@
  * @module
  */
 
-import { errorIdOf, listedErrorOf, withoutIds } from "../../entities/spi.ts";
+import { errorIdOf, listedErrorOf, withoutAdvice, withoutIds } from "../../entities/spi.ts";
 import type { DistinctErrors, ErrorCount } from "./documents.ts";
 
 /** How many errors are listed. */
@@ -21,7 +21,7 @@ export class ErrorTally {
     this.#counts.set(errorId, count);
     if (count <= (this.#listed[ERRORS_LISTED_MAX - 1]?.count ?? 0)) return;
     const others = this.#listed.filter((other) => other.errorId !== errorId);
-    const error = listedErrorOf(text);
+    const error = listedErrorOf(withoutAdvice(text));
     // One workflow's address must not be shown as that of all.
     const isShared = count === 1 || this.#listed.some((one) => one.error === error);
     const all = [...others, { errorId, error: isShared ? error : withoutIds(error), count }];

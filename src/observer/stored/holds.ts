@@ -8,6 +8,7 @@ import {
   holdCauseOf,
   sharedCauseOf,
   WHEN_CAUGHT_UP,
+  withoutAdvice,
   type WorkflowRef,
   type WorkflowStatus,
 } from "../../entities/spi.ts";
@@ -38,6 +39,8 @@ const DECISIONS: Readonly<Record<NonNullable<HoldAdvice["decision"]>, string>> =
     "with the same idempotency key.",
   "identical-calls": "If each attempt of the step repeats all its calls, retry, and the step continues. If it skips " +
     "work that is done, a retry loses changes: correct the actor by hand, and skip the step or its undo.",
+  "unmarked-call": "If the steps before the child must be undone all the same, as after a mail, retry. If they must " +
+    "stay, as after a shipment, skip the undo, which keeps them all.",
 };
 
 /** The remedy for a workflow that is held with this error. */
@@ -59,6 +62,11 @@ export function adviceFor(error = ""): HoldAdvice {
     ? "Fix the workflow's code, and deploy it."
     : "Fix the cause and retry, or do the work of the step or undo by hand and skip it.";
   return { needsOtherCode: false, remedy: `${remedy} ${LAST_RESORT}` };
+}
+
+/** A workflow's error as the observer shows it. That of a hold lacks its advice, which `adviceFor` replaces. */
+export function shownErrorOf(error: string): string {
+  return keepStart(withoutAdvice(error), ERROR_CHARS_MAX);
 }
 
 /** The status of a workflow once it has reacted to a repair. Never rejects, because the repair has been made. */
@@ -135,9 +143,9 @@ export class HoldTally {
     this.#statuses.set(name, (this.#statuses.get(name) ?? 0) + 1);
     if (status?.isPaused) this.#paused++;
     if (status?.kind !== "held") return;
-    const error = keepStart(status.error ?? "", ERROR_CHARS_MAX);
+    const { error = "" } = status;
     const cause = sharedCauseOf(error);
     if (this.#firsts.has(cause) || this.#firsts.size === REPAIR_ERRORS_MAX) return;
-    this.#firsts.set(cause, { key: ref.key, error, ...adviceFor(error) });
+    this.#firsts.set(cause, { key: ref.key, error: shownErrorOf(error), ...adviceFor(error) });
   }
 }

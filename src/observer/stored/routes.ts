@@ -94,7 +94,9 @@ export class StoredRoutes implements Disposable {
       const read = this.#read(segment, url.searchParams, answered.signal);
       return json(`${JSON.stringify(await within(this.#options.clock, READ_TIMEOUT_MS, read))}\n`);
     } catch (error) {
-      return json(`${JSON.stringify({ error: problemText(error) })}\n`, statusOf(error));
+      // A proxy, or a failure of the store, gives such a status too, but leaves the outcome open.
+      const isCertain = (error instanceof RouteError && [500, 503].includes(error.status)) || undefined;
+      return json(`${JSON.stringify({ error: problemText(error), isCertain })}\n`, statusOf(error));
     } finally {
       answered.abort("The request was answered");
     }

@@ -19,6 +19,23 @@ export function holdCauseOf(error: string | undefined = ""): HoldCause | undefin
   return undefined;
 }
 
+/**
+ * The error of a hold for a tool that gives advice in its own words: without the advice for code, and with the step's
+ * own error first. Any other error is returned as it is.
+ */
+export function withoutAdvice(error: string): string {
+  switch (holdCauseOf(error)) {
+    case "unknown-effect":
+      return error.replace(/^(.*?), and may have taken effect\. .*? Its last error: (.*)$/s, "$2 ($1)");
+    case "identical-calls":
+      return error.replace(/\. If each attempt repeats all its calls, .*/s, "");
+    case "unmarked-call":
+      return error.replace(/\. Call retry\(\) to undo .*/s, "");
+    case undefined:
+      return error;
+  }
+}
+
 /** The reason for an `"unknown-effect"` hold. */
 export function unknownEffectText(step: string, lastError: string | undefined): string {
   return `the irreversible step "${step}" has used up its tries, and may have taken effect. Find out, and skip() it: ` +

@@ -20,13 +20,22 @@ import {
 } from "../history/commands.ts";
 import type { FailedRun } from "../history/history.ts";
 import { envelopeOf } from "../history/inbox.ts";
-import { type HistoryView, holdOf, isClosed, outcomeOf, phaseOf, roundOf } from "../history/lifecycle.ts";
+import { hasTakenEffect, keepingChildOf, keptSteps } from "../history/irreversible.ts";
+import {
+  type HistoryView,
+  holdOf,
+  irreversibleMarkOf,
+  isClosed,
+  outcomeOf,
+  phaseOf,
+  roundOf,
+} from "../history/lifecycle.ts";
 import { shownName } from "../history/names.ts";
 import { isOpen, sliceContainingWaits } from "../history/open.ts";
 import { textOfRejection } from "../history/refusal.ts";
 import { wasForgotten } from "../history/retention.ts";
 import { taskKey } from "../history/attempt_record.ts";
-import { type EntryWithDetails, storedPendingDetails } from "./pending_details.ts";
+import { type EntryWithDetails, type HistoryDetails, storedPendingDetails } from "./pending_details.ts";
 
 /** The range of entries requested for a page; see {@linkcode HistoryOptions}. */
 export interface HistoryRange {
@@ -39,7 +48,7 @@ export interface HistoryRange {
 type EncodedEntry = EntryWithDetails & { readonly result?: string; readonly saved?: string };
 
 /** A page of a workflow's history. Its `input` and `result` are texts of `encodeValue`, as in its entries. */
-export interface HistoryPage extends WorkflowHistory<string | undefined, string> {
+export interface HistoryPage extends WorkflowHistory<string | undefined, string>, HistoryDetails {
   readonly entries: readonly EncodedEntry[];
   readonly failedRuns?: readonly FailedRun[];
 }
@@ -58,14 +67,19 @@ export function historyPage(history: HistoryView, { from, limit, withOutlook }: 
     if ("settled" in entry && outcomes.has(entry.settled.name)) outcomes.set(entry.settled.name, entry);
   }
   const undone = undoneSteps(history);
+  const kept = withOutlook && keptStepsOf(history);
   const entries: EncodedEntry[] = [];
   let length = 0;
   for (const entry of wanted) {
     const described = "asked" in entry
       ? describeCommand(history, entry, outcomes.get(entry.asked.name), undone.has(entry.asked.name))
       : describeCancelOrLateCall(entry);
-    const outlook = withOutlook && "asked" in entry
-      ? storedPendingDetails(history, entry.asked, described.status)
+    const outlook = kept && "asked" in entry
+      ? {
+        ...storedPendingDetails(history, entry.asked, described.status),
+        isKept: kept.has(entry.asked.name) || undefined,
+        hasLastingEffect: outcomes.get(entry.asked.name)?.settled.hasLastingEffect,
+      }
       : undefined;
     entries.push(
       withoutUndefined<EncodedEntry>({ index: first + entries.length, startedAt: entry.at, ...described, outlook }),
@@ -94,6 +108,7 @@ export function historyPage(history: HistoryView, { from, limit, withOutlook }: 
     forks: history.forks?.length ? [...new Set(history.forks.map(({ to }) => to))] : undefined,
     held: held && withoutUndefined<HistoryError>({ error: held.error, stack: held.stack }),
     isForgotten: wasForgotten(history),
+    keepingChild: withOutlook && keepingChildOf(history),
     inbox: history.inbox.map((item) => envelopeOf(item).message.type),
   });
 }
@@ -156,6 +171,17 @@ function listedEntriesOf({ entries, lateCalls = [] }: HistoryView): (Exclude<Ent
     if (!("settled" in entry)) rows.push(entry);
   });
   return rows.concat(lateCalls.slice(next));
+}
+
+/** The steps that are never undone, because an irreversible step has succeeded after them. */
+function keptStepsOf(history: HistoryView): Set<string> {
+  if (!irreversibleMarkOf(history)?.hasSucceeded) return new Set();
+  const { entries } = history;
+  const succeeded = new Set(
+    entries.flatMap((entry) => "settled" in entry && hasTakenEffect(entry.settled) ? entry.settled.name : []),
+  );
+  const commands = entries.flatMap((entry) => "asked" in entry ? entry.asked : []);
+  return keptSteps(commands, ({ name, isIrreversible }) => isIrreversible === true && succeeded.has(name));
 }
 
 /** The steps that were undone, with the workflow or with a branch of it. */

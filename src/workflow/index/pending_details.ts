@@ -23,6 +23,16 @@ export interface PendingDetails {
   readonly types?: readonly string[] | undefined;
   /** The `match` option of a pending `receive`, encoded by `encodeValue`. */
   readonly match?: string | undefined;
+  /** For a step or a call: set if it is never undone, because an irreversible step has succeeded after it. */
+  readonly isKept?: true | undefined;
+  /** For a call that has ended: set if it is unmarked, and its child has run an irreversible step. */
+  readonly hasLastingEffect?: true | undefined;
+}
+
+/** What a history has in addition, if it was read with {@linkcode WITH_PENDING_DETAILS}. */
+export interface HistoryDetails {
+  /** See `keepingChildOf`. */
+  readonly keepingChild?: string | undefined;
 }
 
 /** An entry that was read with {@linkcode WITH_PENDING_DETAILS}. */
@@ -50,6 +60,6 @@ export function withNextAttempts<E extends EntryWithDetails>(
 ): E[] {
   return entries.map((entry) => {
     const nextAttempt = entry.outlook && entry.kind === "step" ? nextAttemptOf(entry.name) : undefined;
-    return nextAttempt === undefined ? entry : { ...entry, outlook: { nextAttempt } };
+    return nextAttempt === undefined ? entry : { ...entry, outlook: { ...entry.outlook, nextAttempt } };
   });
 }

@@ -42,7 +42,7 @@ export const OBSERVER_CHECKS: readonly EngineCheck[] = [
       await browser.shows("dialog", /40 workflows match/);
       await browser.screenshot("observer");
       await browser.click('//dialog//button[. = "Retry 40 workflows"]');
-      await browser.shows("dialog", /Finished: 40 changed/);
+      await browser.shows("dialog", /Finished: 40 retried/);
       await eventually(async () => assertFalse((await shop.problems()).some((text) => text.includes("tax rate"))));
       assertEquals(await browser.evaluate("printed"), []);
     },

@@ -141,7 +141,7 @@ export function serve(handler: Deno.ServeHandler<Deno.NetAddr>): Deno.HttpServer
 }
 
 export interface Shop extends AsyncDisposable {
-  readonly entities: Pick<Entities, "at" | "host">;
+  readonly entities: Pick<Entities, "at" | "host" | "schedule">;
   readonly bug: { isFixed: boolean };
   readonly page: Observer;
   readonly url: string;

@@ -55,6 +55,7 @@ export async function schedulesView(query, known) {
       return [link, " ", badge(last.outcome ?? "running"), errorLines(last.error)];
     },
     "Input": known.data && (({ input }) => valueLine(input)),
+    "Running": schedules.some(({ running }) => running > 0) && drawRunning,
     "Waiting": schedules.some(({ waiting }) => waiting > 0) && (({ waiting }) => count(waiting)),
     "Skipped": ({ skipped }) => count(skipped),
     "Actions": (known.control || known.admin) &&
@@ -95,6 +96,13 @@ function drawNextRun({ next, timeZone, every }, now) {
   const showsZone = every === undefined && inZone !== datesIn([next], undefined)[0];
   const zoned = showsZone && box("p", "soft", `${inZone} in ${timeZone}`);
   return [when(next, now), " ", now - next > OVERDUE_MS && badge("overdue"), zoned];
+}
+
+/** The runs that have not ended. In a backfill, they are older than the last run. @param {ScheduleRow} schedule */
+function drawRunning({ kind, name, running, runningKeys: [key] }) {
+  if (key === undefined) return "0";
+  const link = linkTo("workflow", { kind, key }, key.slice(`${name}@`.length));
+  return running === 1 ? link : [link, box("p", "soft", `and ${count(running - 1)} more`)];
 }
 
 /** A schedule's interval or cron expression, followed by its dates. @param {ScheduleRow} schedule */

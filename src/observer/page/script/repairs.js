@@ -23,17 +23,20 @@ const SKIP_RUNS_UNDO = "Skipping a step runs its undo, even if the step had no e
 const WORKFLOW_REPAIRS = {
   retry: {
     verb: "Retry",
+    outcome: "retried",
     effect: "The workflow tries again as soon as it can. Completed steps are not repeated, but running ones start " +
       "again.",
     warning: "Fix the cause first. If the step's tries are limited, another failure uses one up.",
   },
   skip: {
     verb: "Skip step",
+    outcome: "skipped",
     effect: "The step counts as done, with the result that you enter.",
     isFinal: true,
   },
   fail: {
     verb: "Fail step",
+    outcome: "made to fail",
     effect: "The step fails as if it had thrown a Rejection. Unless the code catches that, the earlier steps are " +
       "undone.",
     warning: "Check that the step has had no effect, and that no late attempt can still have one. Otherwise, an " +
@@ -42,17 +45,32 @@ const WORKFLOW_REPAIRS = {
   },
   skipUndo: {
     verb: "Skip undo",
+    outcome: "skipped",
     effect: "The undo counts as done, and is not tried again.",
+    isFinal: true,
+  },
+  undoSteps: {
+    verb: "Undo the steps",
+    effect: "The steps before the child are undone, although the child's irreversible step stays in effect.",
+    warning: "If that step is a shipment, the order is then both shipped and refunded.",
+    isFinal: true,
+  },
+  keepSteps: {
+    verb: "Keep the steps",
+    effect: "The steps before the child are never undone, and the workflow cannot be rerun. Later steps are undone.",
+    warning: "If the child has only sent a mail, the customer stays charged for an order that has failed.",
     isFinal: true,
   },
   pause: {
     verb: "Pause",
+    outcome: "paused",
     effect: "Running attempts finish. Further steps, retries, undos and messages wait until you resume the workflow.",
     warning: "Any children keep running. Timeouts keep running too, and can cancel the workflow during the pause.",
   },
-  resume: { verb: "Resume", effect: "The paused workflow continues." },
+  resume: { verb: "Resume", outcome: "resumed", effect: "The paused workflow continues." },
   cancel: {
     verb: "Cancel",
+    outcome: "cancelled",
     confirm: "Cancel workflow",
     effect: "The workflow is cancelled, and so are the children that only it is waiting for, except in a " +
       "shield. Completed steps that have an undo are undone in reverse order.",
@@ -62,6 +80,7 @@ const WORKFLOW_REPAIRS = {
   },
   terminate: {
     verb: "Terminate",
+    outcome: "terminated",
     effect: "The workflow ends immediately, and so do the children that only it is waiting for. A running attempt " +
       "may still take effect.",
     warning: "Unlike a cancel, this undoes nothing. Undos that have not run yet are dropped.",
@@ -69,12 +88,14 @@ const WORKFLOW_REPAIRS = {
   },
   rerun: {
     verb: "Rerun",
+    outcome: "rerun",
     effect: "The workflow starts over with the same key and its latest input, and its history is erased.",
     warning: "Completed steps are repeated with new idempotency keys, so whatever was not undone happens twice.",
     isFinal: true,
   },
   fork: {
     verb: "Fork",
+    outcome: "forked",
     effect: "Starts a new workflow with the same input and the newest code. It keeps the results before the chosen " +
       "step.",
     warning: "That step and the later ones run again, with new idempotency keys. Check that they have left no " +
@@ -82,6 +103,7 @@ const WORKFLOW_REPAIRS = {
   },
   delete: {
     verb: "Delete",
+    outcome: "deleted",
     effect: "The history and the result are deleted permanently.",
     warning: "If the key is started again, even by a repeated request, its steps run again.",
     isFinal: true,
@@ -91,8 +113,14 @@ const WORKFLOW_REPAIRS = {
 /** @type {Record<string, string>} */
 const VERBS_FOR_MANY = { skip: "Skip a step of", fail: "Fail a step of", skipUndo: "Skip an undo of" };
 
-/** The requests of the repairs that are a kind of skip. @type {Record<string, object>} */
-const SKIPS = { skip: { action: "skip" }, fail: { action: "skip" }, skipUndo: { action: "skip", isUndo: true } };
+/** The requests of the repairs that have no action of their own. @type {Record<string, object>} */
+const STEP_REQUESTS = {
+  skip: { action: "skip" },
+  fail: { action: "skip" },
+  skipUndo: { action: "skip", isUndo: true },
+  undoSteps: { action: "retry" },
+  keepSteps: { action: "skip" },
+};
 
 /** What these repairs do instead if the deployed code cannot replay a workflow. @type {Record<string, string>} */
 const WITHOUT_MATCHING_CODE = {
@@ -116,7 +144,8 @@ const WITHOUT_MATCHING_CODE = {
  * @property {boolean} [isPrimary]
  * @property {string | undefined} [warning] The main danger, if it depends on the workflow.
  * @property {HoldAdvice | undefined} [advice] What helps the workflow, or one of the workflows, if it is held.
- * @property {Part[]} [notes] The other caveats that apply.
+ * @property {Part[] | (() => Part[])} [notes] The other caveats that apply. A function is called as the dialog opens.
+ * @property {Record<string, unknown>} [body] Further fields of the request.
  * @property {Repair["alternative"]} [alternative]
  * @property {Repair["narrowed"]} [narrowed]
  */
@@ -128,13 +157,13 @@ const WITHOUT_MATCHING_CODE = {
  * @param {ButtonOptions} [options]
  */
 export function workflowButton(action, target, options = {}) {
-  const { label, isPrimary, warning, advice, alternative, narrowed, notes = [] } = options;
+  const { label, isPrimary, warning, advice, alternative, narrowed, body, notes = [] } = options;
   const { kind } = target;
   const repair = WORKFLOW_REPAIRS[action];
   const { key, seenAt } = "key" in target ? target : {};
   const which = "key" in target ? { subject: `${kind}/${key}` } : { subject: target.subject, filter: target.filter };
   const verb = (key === undefined ? VERBS_FOR_MANY[action] : undefined) ?? repair.verb;
-  const subject = action in SKIPS && key !== undefined ? `of ${which.subject}` : which.subject;
+  const subject = action in STEP_REQUESTS && key !== undefined ? `of ${which.subject}` : which.subject;
   /** @param {Record<string, unknown>} body */
   const done = ({ to }) => {
     if (typeof to === "string") location.hash = addressOf("workflow", { kind, key: to });
@@ -152,8 +181,8 @@ export function workflowButton(action, target, options = {}) {
       done,
       narrowed,
       ...alternative && { alternative },
-      body: { action, ...SKIPS[action], kind, key, seenAt },
-      fields: [...notes, ...fieldsOf(action, key, options)],
+      body: { action, ...STEP_REQUESTS[action], kind, key, seenAt, ...body },
+      fields: [...typeof notes === "function" ? notes() : notes, ...fieldsOf(action, key, options)],
     });
   return actionButton(
     label ?? (key === undefined ? `${verb} all` : verb),
@@ -182,6 +211,11 @@ export function searchesErrors(filter) {
 /** Whether a workflow is held by its code, so that it has no step to skip. @param {WorkflowDocument} workflow */
 export function isHeldByCode({ status, entries }) {
   return status === "held" && !entries.some((entry) => entry.status === "held");
+}
+
+/** Whether a stuck entry is at its undo, so that its step cannot be skipped. @param {ShownHistoryEntry} entry */
+export function isAtUndo({ status, endedAt, failures }) {
+  return status === "undoing" || endedAt !== undefined || failures?.at(-1)?.isUndo === true;
 }
 
 /**
@@ -365,6 +399,7 @@ const SCHEDULE_REPAIRS = {
   trigger: {
     verb: "Trigger",
     effect: "Starts one extra run now. If a run is still in progress, the schedule's busy option applies.",
+    needsIdempotencyKey: true,
   },
 };
 

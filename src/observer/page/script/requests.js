@@ -19,15 +19,21 @@ export async function readRoute(route, query) {
   return await (await checked(await fetch(url, { signal: AbortSignal.timeout(READ_MS) }))).json();
 }
 
+/** An answer that says for certain how a request has failed. After any other error, it may have taken effect. */
+export class Refusal extends Error {}
+
+/** A new id for a repair. Over plain HTTP, a browser has no `randomUUID`. */
+export function newRequestId() {
+  return crypto.getRandomValues(new Uint32Array(4)).join("-");
+}
+
 /**
- * Asks for a repair, and yields its progress.
- * @param {object} repair
+ * Asks for a repair, and yields its progress. The server recognizes a repeat by its id and its body.
+ * @param {{ id: string, body: object }} request
  * @param {AbortSignal} signal Stops a repair of many workflows.
  * @returns {AsyncGenerator<RepairProgress>}
  */
-export async function* sendRepair(repair, signal) {
-  // A browser resends a request whose connection breaks. Over plain HTTP it has no `randomUUID`.
-  const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
+export async function* sendRepair({ id, body: repair }, signal) {
   const headers = { "content-type": "application/json", "cinema-request": id };
   const init = { method: "POST", headers, body: JSON.stringify(repair) };
   const { body } = await checked(await fetch("repair.json", { ...init, signal }));
@@ -58,9 +64,12 @@ export function problemOf(error, form) {
 /** @param {Response} response */
 async function checked(response) {
   if (response.ok) return response;
-  if (response.status === 401) throw new Error("You are signed out. Reload the page to sign in.");
-  const type = response.headers.get("content-type") ?? "";
-  if (type.startsWith("application/json")) throw new Error((await response.json()).error);
+  const { status, headers } = response;
+  if (status === 401) throw new Refusal("You are signed out. Reload the page to sign in.");
+  const type = headers.get("content-type") ?? "";
+  const { error, isCertain } = type.startsWith("application/json") ? await response.json() : {};
+  const said = type.startsWith("text/plain") ? await response.text() : error;
   // A proxy may answer with a whole page of its own.
-  throw new Error(type.startsWith("text/plain") ? await response.text() : `The server answered ${response.status}.`);
+  const message = typeof said === "string" && said !== "" ? said : `The server answered ${status}.`;
+  throw status < 500 || isCertain === true ? new Refusal(message) : new Error(message);
 }

@@ -11,7 +11,7 @@ import { sendButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
 import { count, dateAndTime, duration, localDate, plural, span, timeOrDay } from "./format.js";
 import { badge, box, card, errorBlock, facts, hasEnded, keyed, linkTo, pageLink, toneOf, when } from "./parts.js";
-import { isHeldByCode, skipButton, wakeButton, workflowButton } from "./repairs.js";
+import { isAtUndo, isHeldByCode, skipButton, wakeButton, workflowButton } from "./repairs.js";
 import { TimeAxis } from "./time_axis.js";
 import { valueLine, valueTree } from "./value_view.js";
 
@@ -144,12 +144,14 @@ function drawEntry(entry, workflow, known) {
   const isAwaited = entry.kind === "receive" && entry.status === "pending";
   const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
   const isSkippable = !hasEnded(status) && !isHeldByCode(workflow) && /^(step|call)$/.test(entry.kind) &&
-    /^(pending|failing|held|undoing)$/.test(entry.status);
+    /^(pending|failing|held|undoing)$/.test(entry.status) &&
+    // The two remedies of this hold are above the timeline.
+    !(entry.status === "held" && workflow.advice?.decision === "unmarked-call");
   const isFirstOfMany = entries.some((other) => other.name === `${name}#2`);
   const buttons = [
     !hasEnded(status) && entry.kind === "sleep" && entry.status === "pending" && wakeButton(workflow, entry),
-    isSkippable && skipButton(entry.status === "undoing" ? "skipUndo" : "skip", workflow, workflow, entry),
-    isSkippable && entry.status === "held" && entry.hasUndo !== false &&
+    isSkippable && skipButton(isAtUndo(entry) ? "skipUndo" : "skip", workflow, workflow, entry),
+    isSkippable && entry.status === "held" && !isAtUndo(entry) && entry.hasUndo !== false &&
     skipButton("skipUndo", workflow, workflow, entry),
     hasEnded(status) && entry.kind === "step" &&
     workflowButton("fork", workflow, { step: isFirstOfMany ? `${name}#1` : name, label: "Fork from here" }),

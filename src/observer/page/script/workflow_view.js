@@ -24,9 +24,10 @@ import {
   viewHead,
   when,
 } from "./parts.js";
-import { isHeldByCode, PAUSE_FIRST, rerunButton, skipButton, wakeButton, workflowButton } from "./repairs.js";
+import { isAtUndo, isHeldByCode, PAUSE_FIRST, rerunButton, skipButton, wakeButton, workflowButton } from "./repairs.js";
 import { readRoute } from "./requests.js";
 import { drawTimeline, nextAttemptText, sendButtons } from "./timeline.js";
+import { cancelNotes, undoNotes } from "./undo_notes.js";
 import { valueTree } from "./value_view.js";
 import { statusBadges, tagLinks } from "./workflows_view.js";
 
@@ -34,6 +35,16 @@ import { statusBadges, tagLinks } from "./workflows_view.js";
 const CHILDREN_ASKED_MAX = 3;
 /** Pending `receive` calls that get a button above the history. */
 const WAITS_LISTED_MAX = 4;
+
+/** The remedies for two holds, in the words of the buttons below them. @type {Record<string, string>} */
+const INSTRUCTIONS = {
+  "unknown-effect": 'Check in the other system whether the step has taken effect. If it has, choose "Skip step", and ' +
+    'enter its result. If it has not, and cannot any more, choose "Fail step". "Retry" makes one more attempt, with ' +
+    "the same idempotency key.",
+  "unmarked-call": 'If the steps before the child must stay, as after a shipment, choose "Keep the steps". If they ' +
+    'must be undone all the same, as after a mail, choose "Undo the steps". To decide in the code, give the call ' +
+    "the option irreversible, as true or false.",
+};
 
 /** @type {StoredView} */
 export async function workflowView(query, known) {
@@ -51,7 +62,7 @@ export async function workflowView(query, known) {
   ];
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
-    workflow.isCancelPending && drawPendingCancel(),
+    workflow.isCancelPending && workflow.advice?.decision !== "unmarked-call" && drawPendingCancel(),
     drawReason(workflow, known) || await drawChildTrouble(workflow, known),
     drawIrreversible(workflow),
     drawAwaited(workflow, known),
@@ -71,15 +82,19 @@ function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent, waits, advice } = workflow;
   const send = known.admin && !hasEnded(status) && status !== "undoing" && !workflow.isCancelPending &&
     sendButton({ kind, key });
-  const rerun = known.admin && status === "undone" && !hasPassedIrreversible(workflow) &&
+  const rerun = known.admin && status === "undone" && !workflow.isIrreversible &&
     rerunButton(workflow, known, { step: failedLastStep(workflow) });
   if (!known.control) return [send || rerun || readOnlyNote(known)];
-  if (hasEnded(status)) return [rerun, workflowButton("fork", workflow), workflowButton("delete", workflow)];
+  if (hasEnded(status)) {
+    const fork = workflowButton("fork", workflow, { step: interruptedStep(workflow) });
+    return [rerun, fork, workflowButton("delete", workflow)];
+  }
   return [
     waits === "delay" && wakeButton(workflow),
     send,
     workflowButton(isPaused ? "resume" : "pause", workflow, { isPrimary: isPaused }),
-    status !== "undoing" && !workflow.isIrreversible && workflowButton("cancel", workflow, { advice, notes: cancelNotes(workflow) }),
+    status !== "undoing" && !workflow.isIrreversible &&
+    workflowButton("cancel", workflow, { advice, notes: () => cancelNotes(workflow) }),
     workflowButton("terminate", workflow, {
       notes: [
         parent &&
@@ -97,9 +112,14 @@ function drawPendingCancel() {
 }
 
 /** Whether an irreversible step has succeeded, and not only begun. @param {WorkflowDocument} workflow */
-function hasPassedIrreversible({ irreversibleStep, entries }) {
-  const status = entries.find(({ name }) => name === irreversibleStep)?.status ?? "done";
+function hasPassedIrreversible({ irreversibleStep, entries, isTerminated }) {
+  const { status = isTerminated ? "unknown" : "done" } = entries.find(({ name }) => name === irreversibleStep) ?? {};
   return irreversibleStep !== undefined && (status === "done" || status === "skipped");
+}
+
+/** The irreversible step at which a workflow was terminated, if any. @param {WorkflowDocument} workflow */
+function interruptedStep(workflow) {
+  return workflow.isTerminated && !hasPassedIrreversible(workflow) ? workflow.irreversibleStep : undefined;
 }
 
 /**
@@ -107,14 +127,26 @@ function hasPassedIrreversible({ irreversibleStep, entries }) {
  * @returns {Part}
  */
 function drawIrreversible(workflow) {
-  const { irreversibleStep: step, status } = workflow;
-  const hasPassed = hasPassedIrreversible(workflow);
-  if (step === undefined || status === "done" || (status === "undone" && !hasPassed)) return false;
-  const title = hasPassed ? `Past the irreversible step "${step}".` : `The irreversible step "${step}" has begun.`;
-  const effect = hasPassed
-    ? "The workflow cannot be cancelled or rerun, and the steps before this one are never undone."
-    : "The workflow cannot be cancelled, unless this step fails for good.";
-  return keyed("irreversible", box("section", "reason calm", html("h3", {}, title), box("p", "", effect)));
+  const { irreversibleStep: step, status, keptFor, advice } = workflow;
+  /** @type {(tone: string, title: string, text: string) => HTMLElement} */
+  const notice = (tone, title, text) =>
+    keyed("irreversible", box("section", `reason ${tone}`, html("h3", {}, title), box("p", "", text)));
+  if (interruptedStep(workflow) !== undefined) {
+    const text = 'The workflow cannot be rerun. Check in the other system. If the step has had no effect, "Fork" ' +
+      "runs it again, and keeps the steps before it.";
+    return notice("warn", `The irreversible step "${step}" may have taken effect.`, text);
+  }
+  if (keptFor !== undefined) {
+    const title = `The steps before the child "${keptFor}" were kept.`;
+    return notice("calm", title, "The child has run an irreversible step, so the workflow cannot be rerun.");
+  }
+  if (step === undefined || status === "done") return false;
+  if (hasPassedIrreversible(workflow) || status === "undone") {
+    const text = "The workflow cannot be cancelled or rerun, and the steps before this one are never undone.";
+    return notice("calm", `Past the irreversible step "${step}".`, text);
+  }
+  const text = "The workflow cannot be cancelled, unless this step fails for good.";
+  return advice?.decision !== "unknown-effect" && notice("calm", `The irreversible step "${step}" has begun.`, text);
 }
 
 /**
@@ -126,31 +158,6 @@ function drawIrreversible(workflow) {
 function failedLastStep({ entries, total, failedStep }) {
   const last = entries.find(({ index }) => index === total - 1);
   return last?.kind === "step" && last.name === failedStep ? failedStep : undefined;
-}
-
-/**
- * What a cancel would do to this workflow.
- * @param {WorkflowDocument} workflow
- * @returns {Part[]}
- */
-function cancelNotes({ entries, total, parent, isFailing, isPaused, step, advice }) {
-  const done = entries.filter(({ status }) => status === "done" || status === "skipped");
-  const begun = entries.filter(({ kind, status }) => kind === "step" && /^(pending|failing)$/.test(status));
-  /** @type {(title: string, some: typeof entries, hasUndo: boolean) => Part} */
-  const list = (title, some, hasUndo) => {
-    const names = some.filter((entry) => entry.hasUndo === hasUndo).map(({ name }) => name).reverse();
-    return names.length > 0 && box("p", "", box("strong", "", title), ` ${names.join(", ")}`);
-  };
-  return [
-    list(advice?.needsOtherCode ? "Will be undone only by the matching code:" : "Will be undone:", done, true),
-    list("May still be tried, and will then be undone:", begun, true),
-    list("Will not be undone (no undo):", done, false),
-    entries.length < total && box("p", "soft", "These lists cover only the steps on this page of the timeline."),
-    isFailing && box("p", "", `If "${step}" is inside a race, map or shield, the undos may wait for its retries.`),
-    isPaused && box("p", "", "The workflow is paused, so its undos wait until you resume it."),
-    parent &&
-    box("p", "", "If its parent ", linkTo("workflow", parent), " waits for it, cancel the parent to undo both."),
-  ];
 }
 
 /**
@@ -179,9 +186,9 @@ function drawReason(workflow, { at, control }) {
       isPrimary: status === "held" && !advice?.needsOtherCode && !isInDoubt,
       notes: [isPaused && box("p", "", "No step or undo starts until you resume the workflow.")],
     }),
-    (entry !== undefined || isFailing) && entry?.status !== "undoing" &&
+    (entry !== undefined || isFailing) && !(entry && isAtUndo(entry)) &&
       skipButton("skip", workflow, workflow, entry),
-    isInDoubt && workflowButton("fail", workflow, { step }),
+    isInDoubt && workflowButton("fail", workflow, { step, notes: () => undoNotes(workflow) }),
     mayBeUndo && skipButton("skipUndo", workflow, workflow, entry),
   );
   // In the dialog of a skip, this advice would come after the work was done.
@@ -193,11 +200,21 @@ function drawReason(workflow, { at, control }) {
     const title = "Held: the workflow needs other code than is deployed.";
     return reason("bad", title, errorBlock(held ?? { error }), box("p", "", advice.remedy), repairs);
   }
+  if (advice?.decision === "unmarked-call") {
+    // In a branch that has lost its race, the undo is a step of its own.
+    const skipped = entry === undefined || isAtUndo(entry) ? { isUndo: true } : { isVoid: true };
+    const keep = workflowButton("keepSteps", workflow, { body: { step, ...skipped } });
+    const undo = workflowButton("undoSteps", workflow);
+    const title = "Held: a child has run an irreversible step. Should the steps before it be undone?";
+    const instruction = box("p", "", control ? INSTRUCTIONS["unmarked-call"] : advice.remedy);
+    return reason("bad", title, errorBlock({ error }), instruction, control && box("div", "actions", keep, undo));
+  }
   if (advice?.decision !== undefined) {
     const title = isInDoubt
       ? `Held: the step "${step}" may or may not have taken effect.`
       : `Held: a retry of the step "${step}" has sent an actor identical messages.`;
-    return reason("bad", title, errorBlock({ error }), box("p", "", advice.remedy), repairs);
+    const instruction = control && isInDoubt ? INSTRUCTIONS["unknown-effect"] : advice.remedy;
+    return reason("bad", title, errorBlock({ error }), box("p", "", instruction), repairs);
   }
   if (status === "held") {
     const title = entry === undefined ? "Held: the workflow's code cannot continue." : `Held at the step "${step}".`;

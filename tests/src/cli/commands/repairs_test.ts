@@ -274,7 +274,7 @@ Deno.test("a repair with a filter prints the count, and changes nothing without 
   assertEquals(await paused(), "2\n");
   await fails(
     cinema(pause, { isInteractive: true }),
-    /2 left out \(it is already paused\): 2, 1\n[^]*Do you want to pause 1 of them\?/,
+    /2 left out \(each is already paused\): 2, 1\n[^]*Do you want to pause 1 of them\?/,
   );
   const counts = { total: 1, changed: 1, unchanged: 0, failed: 0, held: 0 };
   const exempt = [{ reason: "it is already paused", count: 2, keys: ["2", "1"] }];

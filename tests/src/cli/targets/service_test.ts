@@ -93,6 +93,27 @@ Deno.test("--wait survives a service outage, and a mutating request is never ret
   assertEquals(posts, 2);
 });
 
+Deno.test("a command whose answer is lost sends one request, and says how to check its outcome", async () => {
+  await using shop = await openShop();
+  await shop.entities.schedule(Orders, "yearly").set({ cron: "0 0 1 1 *", input: {}, busy: "allow" });
+  const losses = [() => new Response("<html>", { status: 524 }), () => new Response("")];
+  for (const [round, lose] of losses.entries()) {
+    let posts = 0;
+    await using proxy = serve(async (request, info) => {
+      const response = await shop.page(request, info);
+      if (request.method !== "POST") return response;
+      posts++;
+      await response.text();
+      return lose();
+    });
+    const run = (line: string) => shop.cinema(`${line} --service ${proxy.url}`);
+    await fails(run("trigger-schedule order yearly"), /may or may not have been stored: check with "cinema list"/);
+    await shop.entities.at(Orders, `${round}`).start({ does: "wait" });
+    await fails(run("pause order --status running --yes"), /may have reached the others too.* is a new repair/);
+    assertEquals(posts, 2);
+  }
+});
+
 Deno.test("the CLI explains a wrong token, URL or observer option without printing the token", async () => {
   await using shop = await openShop(undefined, { control: true });
   await fails(cinema(`list --service ${shop.url}`), /needs a token: set CINEMA_TOKEN/);

@@ -3,7 +3,7 @@
 import { assertEquals, assertMatch, assertObjectMatch } from "@std/assert";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { observer } from "../../../../src/observer/mod.ts";
-import type { CountDocument, WorkflowsDocument } from "../../../../src/observer/stored/documents.ts";
+import type { CountDocument, TroublesDocument, WorkflowsDocument } from "../../../../src/observer/stored/documents.ts";
 import { Simulation } from "../../../../src/testing/mod.ts";
 import { ActorSystem } from "../../../../mod.ts";
 import { DurableMethodActor, Entities, entity, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
@@ -197,4 +197,40 @@ Deno.test("the answer to a message says that the workflow is then held", async (
   const { body } = await post({ action: "send", kind: "order", key: "1", message: { type: "paid" } });
   assertEquals(body.held, 1);
   assertMatch(body.holds[0].error, /A bug/);
+});
+
+Deno.test("orders whose step has an unknown effect are grouped by its own error, with which each text begins", async () => {
+  const Orders = workflow("order", async (error: string, { step }) => {
+    await step("charge", () => {}, { undo() {} });
+    await step("ship", () => Promise.reject(new Error(error)), { irreversible: true, tries: 1 });
+  });
+  const { read, post, settle, entities } = await service((worker) => worker.host(Orders));
+  await settle(entities.at(Orders, "late").start("Timed out"));
+  await settle(entities.at(Orders, "wrong").start("No such street"));
+  const { groups }: TroublesDocument = await read("troubles.json");
+  const why = ' (the irreversible step "ship" has used up its tries)';
+  assertEquals(groups.map(({ error }) => error), [`No such street${why}`, `Timed out${why}`]);
+  const filter = new URLSearchParams({ kind: "order", cause: groups[0]!.cause! });
+  const { workflows }: WorkflowsDocument = await read(`workflows.json?${filter}`);
+  assertEquals(workflows.map(({ key, error }) => ({ key, error })), [{ key: "wrong", error: `No such street${why}` }]);
+
+  const fail = { action: "skip", kind: "order", key: "late", step: "ship", rejection: "Never sent" };
+  assertMatch((await post({ ...fail, step: "pack" })).body.error, /^Cannot fail "pack"/);
+  await post({ action: "terminate", kind: "order", key: "late" });
+  assertMatch((await post(fail)).body.error, /^Cannot fail "order\/late": it has ended/);
+  assertEquals((await read("count.json?kind=order&status=undone&action=rerun")).exempt[0].keys, ["late"]);
+});
+
+Deno.test("the error of two mails has neither address, and that of one mail has its own", async () => {
+  const Mails = workflow(
+    "mail",
+    (_: void, { key, step }) => step("send", () => Promise.reject(new Error(`Unknown user ${key}@example.com`))),
+  );
+  const errors = [];
+  for (const keys of [["ada"], ["ada", "bob"]]) {
+    const { read, settle, entities } = await service((worker) => worker.host(Mails));
+    for (const key of keys) await settle(entities.at(Mails, key).start());
+    errors.push((await read("troubles.json")).groups[0].error);
+  }
+  assertEquals(errors, ["Unknown user ada@example.com", "Unknown user …"]);
 });

@@ -134,6 +134,26 @@ for (const where of ["another replica", "the same process"] as const) {
     assertEquals(shop.paid.length, 1);
   });
 
+  Deno.test(`a trigger and a backfill with an idempotency key run once, also ten minutes later at ${where}`, async () => {
+    using shop = await service(where);
+    const { sim, entities } = shop;
+    await sim.run(entities.schedule(Payouts, "yearly").set({ cron: "0 0 1 1 *", input: null }));
+    const schedule = { kind: "payout", schedule: "yearly" };
+    const trigger = { action: "trigger", ...schedule, idempotencyKey: "1" };
+    const range = { from: "1970-01-01", to: "1970-01-01T00:00:01Z" };
+    const backfill = { action: "backfill", ...schedule, ...range, idempotencyKey: "2" };
+    for (const body of [trigger, backfill]) {
+      shop.paid.length = 0;
+      await shop.first.post(body, { "cinema-request": "1" });
+      await sim.advance(600_000);
+      await sim.run(entities.at(Payouts, shop.paid[0]!).delete());
+      const { status } = await shop.second.post(body, { "cinema-request": "1" });
+      await sim.advance(1_000);
+      assertEquals({ status, runs: shop.paid.length }, { status: 200, runs: 1 }, body.action);
+    }
+    assertEquals((await shop.first.post({ ...trigger, action: "pause" })).status, 400);
+  });
+
   Deno.test(`a bulk repair that is repeated at ${where} changes each workflow once, and counts all`, async () => {
     using shop = await service(where);
     const keys = await shop.startAll(Payouts, 20);
