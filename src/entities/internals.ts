@@ -11,6 +11,8 @@ import type { DurableEvent } from "../keyed/events.ts";
 import type { OperationRoutes } from "../keyed/routes.ts";
 import type { Relay } from "../durable/relay.ts";
 import { type Backend, backendOf } from "../store/store.ts";
+import { topicEngineOf } from "../topics/carried_engine.ts";
+import type { TopicKey, TopicSubscription } from "../topics/subscription.ts";
 import type { CoreRoutes } from "./routes.ts";
 
 /** The internals of an open `Entities` that higher layers may use. */
@@ -32,6 +34,8 @@ export interface EntitiesInternals {
   keyBytesMax(): number;
   /** Whether an actor's name and a timer's name fit into the store's indexes; see `Backend.canStoreTimer`. */
   canStoreTimer(entityId: string, name: string): Promise<boolean>;
+  /** Subscribes to a topic's key. `wake` is called when the subscription may have more to take. */
+  subscribe(target: TopicKey, wake: () => void): TopicSubscription;
   /** Reports an event, as `EventReporter.emit` does. */
   emit(event: DurableEvent): void;
   /** Logs a record, or counts it as a repeat from its `origin`. */
@@ -53,6 +57,7 @@ export function setInternals(entities: object, routes: CoreRoutes): void {
     relay: () => routes.core.relay,
     keyBytesMax: () => backend()?.keyBytesMax ?? Infinity,
     canStoreTimer: async (entityId, name) => await backend()?.canStoreTimer?.(entityId, name) ?? true,
+    subscribe: (target, wake) => new (topicEngineOf(target.topic).Subscription)(routes, target, wake),
     emit: (event) => routes.core.emit(event),
     log: (record, origin) => runtimeOf(routes.core.system).reports.log(record, origin),
   });

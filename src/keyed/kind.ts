@@ -177,13 +177,13 @@ export function isWorkflow(kind: Kind): boolean {
   return (kind as { readonly "~workflow"?: true })["~workflow"] === true;
 }
 
-/** Returns the name of a kind, or throws if it is invalid. */
-export function checkKindName(name: unknown): string {
+/** Returns the name of a kind or a topic, or throws if it is invalid. */
+export function checkKindName(name: unknown, what: "kind" | "topic" = "kind"): string {
   const isValid = typeof name === "string" && name !== "" && name.length <= KIND_LENGTH_MAX && !/[/\0]/.test(name);
   if (isValid && name.isWellFormed()) return name;
   const start = String(name).slice(0, KIND_LENGTH_MAX);
   throw new TypeError(
-    `Cannot name a kind "${start}": the name must have 1 to ${KIND_LENGTH_MAX} characters, and no "/"`,
+    `Cannot name a ${what} "${start}": the name must have 1 to ${KIND_LENGTH_MAX} characters, and no "/"`,
   );
 }
 

@@ -8,6 +8,7 @@ import type { DurableStores } from "../entities/spi.ts";
 import type { Clock, Inspection, MailboxTotals } from "../actor/spi.ts";
 import { type Series, StoreFigures } from "../telemetry/store_figures.ts";
 import { STORE_METRICS } from "../telemetry/store_metrics.ts";
+import { TOPIC_METRICS } from "../telemetry/topic_metrics.ts";
 import type { ClusterNode, NodeStatus } from "../../cluster/mod.ts";
 import { type StoreCount, sumOver } from "./durable_view.ts";
 import type { History } from "./history.ts";
@@ -44,7 +45,8 @@ export class PrometheusText {
 
   /** The text as it is now. */
   async make(): Promise<string> {
-    return [...this.#actors(), ...this.#cluster(), ...this.#gateway(), ...await this.#durable()].join("");
+    const inMemory = [...this.#actors(), ...this.#cluster(), ...this.#gateway(), ...this.#topics()];
+    return [...inMemory, ...await this.#durable()].join("");
   }
 
   *#actors(): Iterable<string> {
@@ -77,6 +79,13 @@ export class PrometheusText {
     if (load === undefined) return;
     const series = [["socket", load.sockets], ["request", load.requests]] as const;
     yield metric("gateway_connections", "Open sockets and HTTP requests of the gateway.", series, ["type"]);
+  }
+
+  *#topics(): Iterable<string> {
+    const topics = [...this.#options.stores.topics];
+    for (const [figure, name, , , help] of TOPIC_METRICS) {
+      yield metric(name, `${help}.`, topics.map(([topic, counts]) => [topic, counts[figure]]), ["topic"]);
+    }
   }
 
   async #durable(): Promise<readonly string[]> {

@@ -13,13 +13,14 @@ import {
   type UpDownCounter,
 } from "@opentelemetry/api";
 import type { NodeStatus } from "../../cluster/mod.ts";
-import type { DurableCounts, MemberView } from "../actor/spi.ts";
+import type { DurableCounts, MemberView, TopicCounts } from "../actor/spi.ts";
 import { type Series, StoreFigures } from "./store_figures.ts";
 import { STORE_METRICS, type StoreMetric } from "./store_metrics.ts";
+import { TOPIC_METRICS } from "./topic_metrics.ts";
 import type { Guard } from "./guard.ts";
 import { Labels, nameText } from "./labels.ts";
 
-/** Actor classes with their own series. The rest share `"other"`, because every series has a cost in the backend. */
+/** Actor classes, or topics, with their own series. The rest share `"other"`, because every series has a cost in the backend. */
 const CLASSES_MAX = 100;
 
 /** Histogram buckets from 0.1 ms (a busy mailbox) to 10 s (by which asks have timed out). */
@@ -70,6 +71,10 @@ export class Meters implements Disposable {
     alive: 0,
     queued: 0,
   }));
+  /** The topics that have been used. */
+  readonly topics: Labels<{ readonly name: string; readonly counts: TopicCounts }> = new Labels(CLASSES_MAX, (name) => {
+    return { name, counts: { readers: 0, published: 0, delivered: 0, resets: 0 } };
+  });
   /** How long messages waited, in s. */
   readonly wait: Histogram;
   /** How long handlers took, in s. */
@@ -150,6 +155,7 @@ export class Meters implements Disposable {
     this.workflowEnds = count("cinema.workflow.ended", "{workflow}", "Workflows that have ended");
     this.#observe(meter);
     this.#observeEventLoop(meter);
+    this.#observeTopics(meter);
     for (const metric of STORE_METRICS) this.#observeStores(meter, metric);
   }
 
@@ -192,6 +198,15 @@ export class Meters implements Disposable {
       const found = read(new StoreFigures(this.#stores, this.#earlier));
       return found instanceof Promise ? found.then((found) => report(result, found)) : report(result, found);
     });
+  }
+
+  #observeTopics(meter: Meter): void {
+    for (const [figure, , telemetry, unit, description] of TOPIC_METRICS) {
+      const create = INSTRUMENTS[figure === "readers" ? "count" : "total"];
+      this.#watch(meter[create](`cinema.${telemetry}`, { unit, description }), (result) => {
+        for (const { name, counts } of this.topics.all()) result.observe(counts[figure], { "cinema.topic.name": name });
+      });
+    }
   }
 
   #observeEventLoop(meter: Meter): void {

@@ -19,6 +19,7 @@ import {
   type RemoteMessage,
   type RemoteTell,
   setInstrument,
+  type TopicCounts,
 } from "../actor/spi.ts";
 import { countTimeout, measure, OpenProbe, type Recorders } from "./actor_probe.ts";
 import { OpenDurableProbe } from "./durable_probe.ts";
@@ -131,6 +132,10 @@ class OpenInstrument implements Instrument {
 
   durable(counts: DurableCounts): DurableProbe {
     return new OpenDurableProbe(this.#recorders, counts);
+  }
+
+  topic(name: string): TopicCounts | undefined {
+    return this.#recorders.meters?.topics.of(name).counts;
   }
 }
 

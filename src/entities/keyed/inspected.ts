@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { TopicCounts } from "../../actor/runtime/reporting/instrument.ts";
 import type { ActorSystem } from "../../actor/system.ts";
 import type { DurableEvent } from "../../keyed/events.ts";
 import type { ShardOwners } from "../../sharding/ownership/ownership.ts";
@@ -20,6 +21,8 @@ export interface GatewayLoad {
 
 /** The open stores of a system, and the listeners for their events. */
 export class Inspected<V = unknown> {
+  /** The metrics of the topics that have been used, by name. */
+  readonly topics: Map<string, TopicCounts> = new Map();
   readonly #views: Set<V> = new Set();
   readonly #shardOwnerReaders: Set<() => Promise<readonly ShardOwners[]>> = new Set();
   readonly #gatewayLoadReaders: Set<() => GatewayLoad> = new Set();

@@ -48,6 +48,8 @@ export interface KeyedRoutes<C extends KeyedCore = KeyedCore> {
   host(kind: Kind, host: (core: C) => void): void;
   /** Called with the kind whenever an address is created, to detect stale or duplicate declarations. */
   addressed?(kind: Kind): void;
+  /** See `TopicRoutes.successorOf`. */
+  successorOf?(core: object): Promise<void> | undefined;
   /** Closes what was opened with these routes. */
   close(timeoutMs?: number): Promise<void>;
 }

@@ -98,6 +98,12 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
     this.#duplicateCheck.check(kind);
   }
 
+  successorOf(core: object): Promise<void> | undefined {
+    if (core !== this.core) return Promise.resolve();
+    // A topic has no kind that must be hosted first.
+    return this.isBetween ? this.#openStore.delayOf("") : undefined;
+  }
+
   close(timeoutMs?: number): Promise<void> {
     if (this.#closing !== undefined) this.#ownGeneration.close(timeoutMs);
     return this.#closing ??= this.#openStore.close(this.#ownGeneration, timeoutMs).finally(() =>

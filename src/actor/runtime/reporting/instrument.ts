@@ -95,6 +95,17 @@ export interface MemberView {
   readonly roundTripMs?: number | undefined;
 }
 
+/** The metrics of one topic in this process. */
+export interface TopicCounts {
+  /** The open subscriptions. */
+  readers: number;
+  published: number;
+  /** The values that readers have taken. */
+  delivered: number;
+  /** The resets that readers have taken, without the first of each. */
+  resets: number;
+}
+
 /** The durable actors of a store, as far as metrics need them. */
 export interface DurableCounts {
   /** Turns that wait to be stored. */
@@ -242,6 +253,8 @@ export interface Instrument {
   node(id: string, members: () => readonly MemberView[]): Disposable;
   /** A store of durable actors was opened. */
   durable(counts: DurableCounts): DurableProbe;
+  /** Returns the figures to which a topic adds, unless metrics are disabled. */
+  topic(name: string): TopicCounts | undefined;
 }
 
 let current: Instrument | undefined;
