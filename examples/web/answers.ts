@@ -24,7 +24,7 @@ function model(question: string): ReadableStream<string> {
   const words = [`You asked: "${question}"`, ...`${opening} ${BODY}`.split(" ")];
   return new ReadableStream({
     async pull(out) {
-      await new Promise((resolve) => setTimeout(resolve, 100));
+      await new Promise((resolve) => setTimeout(resolve, 80));
       out.enqueue(`${words.shift()} `);
       if (words.length === 0) out.close();
     },

@@ -36,5 +36,5 @@ const server = Deno.serve(
 await stopSignal;
 await api.close(); // answers the open calls; the pages wait for the next start
 await closeServer(server);
-await entities.close({ timeout: 20_000 }); // lets a running answer finish
+await entities.close(); // lets a running answer finish
 Deno.exit();

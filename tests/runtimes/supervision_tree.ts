@@ -78,7 +78,7 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
     await project.write({ "tree.ts": edited(await program(project), edits) });
     await testStopping(t, project, {
       command: "node --import ./probe.ts tree.ts",
-      limitMs: 20_000,
+      limitMs: 10_000,
       except: ["a silent WebSocket"],
     });
   }
