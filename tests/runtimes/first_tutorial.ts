@@ -35,7 +35,7 @@ export async function testFirstTutorial(t: Deno.TestContext, project: Project): 
   const page = (await read("examples/guide/first_tutorial.md")).replaceAll(/\b710(\d)\b/g, (_, n) => `${ports[n]}`);
   const [start, ...stages] = page.split(/^## (?=\d)/m);
   assertEquals(stages.length, 7);
-  assertNotMatch(await project.sh(blocks(start!, "sh")[0]!.replace(/^mkdir.*/, "")), /warning/i);
+  assertNotMatch(await project.sh(blocks(start!, "sh").at(-1)!.replace(/^mkdir.*/, "")), /warning/i);
 
   await using terminals = new AsyncDisposableStack();
   const open = ({ command }: Session) =>
