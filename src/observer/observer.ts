@@ -87,7 +87,7 @@ export interface ObserverOptions {
    */
   readonly control?: boolean | undefined;
   /**
-   * Whether to show stored data: inputs, results, tags, states, events and messages. Needs a `token`.
+   * Whether to show stored data: inputs, results, tags, meta, states, events and messages. Needs a `token`.
    *
    * Either `data` or `control` also allows listing and counting what is stored, and reading the keys and errors of what
    * is in trouble, schedules, histories with full errors and stacks, and the types of an actor's events and messages.
@@ -99,7 +99,7 @@ export interface ObserverOptions {
    * The fields of stored data whose values are never shown, at any depth. A string matches a whole name in any letter
    * case, and a regular expression matches as written. A path such as `"payment.card"` is refused.
    *
-   * The list also applies to `[name, value]` and `{ name, value }` pairs, and to the names of tags, steps and
+   * The list also applies to `[name, value]` and `{ name, value }` pairs, and to the names of tags, meta, steps and
    * collections. With it, the groups of queues are not shown, because their names may come from a hidden field.
    *
    * It does not look into strings, such as keys, JSON that you store as text, or errors. The text of an error includes

@@ -35,6 +35,8 @@ export interface ActorState {
   readonly restarts: number;
   /** How long the promise of the current handler or hook has been pending, in milliseconds; `null` if there is none. */
   readonly busyMs: number | null;
+  /** Set while work of `ctx.concurrently` is running: how many calls, and `maxConcurrent`, or `null` for no limit. */
+  readonly concurrent?: { readonly running: number; readonly limit: number | null };
   /**
    * The last failure of an actor with this id since the observer was created; `null` if there was none, or if 1,000
    * other actors have failed since.

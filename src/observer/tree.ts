@@ -62,6 +62,7 @@ export function treeOf(inspection: Inspection, options: TreeOptions): Tree {
 
 function stateOf(view: ActorView, { rateOf, lastFailureOf }: TreeOptions): Open {
   const { addr, label, className, status, queued, used, capacity, waiting, taken, restarts, busyMs, childCount } = view;
+  const { concurrent, maxConcurrent } = view;
   const id = idText(addr.id);
   return {
     id,
@@ -76,6 +77,8 @@ function stateOf(view: ActorView, { rateOf, lastFailureOf }: TreeOptions): Open 
     handledPerSecond: rateOf(view),
     restarts,
     busyMs: busyMs === undefined ? null : Math.round(busyMs),
+    ...concurrent > 0 &&
+      { concurrent: { running: concurrent, limit: maxConcurrent === Infinity ? null : maxConcurrent } },
     lastFailure: lastFailureOf(id) ?? null,
     children: [],
     omitted: childCount,

@@ -62,6 +62,7 @@ export const HOLD_CHECKS: readonly Check[] = [
     async run(world) {
       await using entities = await Entities.open(world.system, { store: new MemoryStore() });
       entities.host(Orders, async (error, { step }) => {
+        await step("engrave", () => {}, { irreversible: true });
         await step("charge", () => {}, { undo() {} });
         await step("ship", () => Promise.reject(new Error(error)), { irreversible: true, tries: 1 });
       });

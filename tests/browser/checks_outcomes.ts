@@ -4,6 +4,7 @@
  */
 
 import { assertEquals } from "@std/assert";
+import { withMeta } from "@cinema/cinema";
 import { DurableMethodActor, Entities, entity, MemoryStore, Rejection, workflow } from "@cinema/cinema/durable";
 import { until } from "../support/patience.ts";
 import type { Check } from "./check.ts";
@@ -92,8 +93,9 @@ export const OUTCOME_CHECKS: readonly Check[] = [
         await receive("go");
         throw new TypeError("A bug");
       });
-      await entities.at(Orders, "1").start();
+      await withMeta({ requestId: "r-17" }, () => entities.at(Orders, "1").start());
       const page = await enter(world, "workflow?kind=order&key=1");
+      await page.getByText("requestId=r-17").waitFor();
       const dialog = page.getByRole("dialog");
       await page.getByRole("button", { name: 'Send "go"' }).first().click();
       await press(dialog, "Send");
@@ -128,6 +130,7 @@ export const OUTCOME_CHECKS: readonly Check[] = [
         const ship = () => {
           if (key === "unstorable") return { track() {} };
           if (key !== "points") throw new Error("HTTP 504");
+          return undefined;
         };
         await step("ship", ship, { irreversible: true, tries: 1 });
         if (key !== "points") return;
@@ -220,7 +223,7 @@ export const OUTCOME_CHECKS: readonly Check[] = [
       await dialog.getByLabel(/^To/).fill("2026-01-10");
       await press(dialog, "Show the times");
       await confirm(page, "Backfill 2 times");
-      await page.locator('td[data-title="Running"]').getByRole("link", { name: "2026-01-01T07:00:00.000Z" }).waitFor();
+      await page.locator('td[data-title="Running"]').getByTitle("daily@2026-01-01T07:00:00.000Z").waitFor();
       assertEquals(await page.locator('td[data-title="Waiting"]').innerText(), "1");
       await checkLooksOnPhoneToo(page, "outcome_backlog");
       await press(page, "Delete");

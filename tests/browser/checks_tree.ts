@@ -4,7 +4,9 @@
  */
 
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { type ContextOf, type LateReply, MethodActor } from "@cinema/cinema";
 import type { Check } from "./check.ts";
+import { checkLooks } from "./operator_page.ts";
 import type { World } from "./world.ts";
 
 /** The id of the row that has the focus. */
@@ -122,6 +124,27 @@ export const TREE_CHECKS: readonly Check[] = [
       await page.keyboard.press("Escape");
       assertEquals(await details.isVisible(), false);
       assertEquals(await focused(world), "/team/fragile");
+    },
+  },
+  {
+    name: "the details of an actor count its concurrent work, and name the limit for which its messages wait",
+    async run(world) {
+      const answered = Promise.withResolvers<void>();
+      class Assistant extends MethodActor {
+        answer(_: unknown, ctx: ContextOf<Assistant>): LateReply<void> {
+          return ctx.concurrently(() => answered.promise);
+        }
+      }
+      const assistant = world.system.spawn(() => new Assistant(), { name: "assistant", maxConcurrent: 2 });
+      for (const _ of [1, 2, 3]) await assistant.doSend({ type: "answer" });
+      const page = await world.look();
+      await world.row("/assistant").click();
+      const details = page.locator("#details");
+      await details.getByText("Its concurrent work has reached maxConcurrent (2), so it takes no message.").waitFor();
+      await details.getByText("2 / 2", { exact: true }).waitFor();
+      await checkLooks(page, "concurrent_work");
+      answered.resolve();
+      await details.getByText("Concurrent work", { exact: true }).waitFor({ state: "hidden" });
     },
   },
   {

@@ -126,6 +126,7 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: KindAnd
     ["Fork of", flow.forkOf && label(flow.forkOf)],
     ["Forks", flow.forks?.map(label)],
     ["Tags", tagsText(flow.tags)],
+    ["Meta", tagsText(flow.meta)],
     ["Unreceived", flow.inbox.map(label).join(", ")],
     ["Input", linesOf(input, view)],
     ["Shown", linesOf(shown, view)],

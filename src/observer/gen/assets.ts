@@ -226,6 +226,9 @@ export const ASSETS: Readonly<
         <dd>Errors that actors have thrown since the observer started. Failing steps are under “Needs attention”.</dd>
         <dt>Dead letters</dt>
         <dd>Messages that were not handled, since the observer started.</dd>
+        <dt>Concurrent work</dt>
+        <dd>The calls of ctx.concurrently that are running, and maxConcurrent. At that limit, the actor takes no
+          message.</dd>
         <dt>Mailbox</dt>
         <dd>The number of queued messages, and the capacity. A mailbox that measures something else, such as bytes,
           shows a percentage. “5 wait” means that five senders are waiting for space.</dd>
@@ -2080,7 +2083,8 @@ button.danger {
   background: var(--bad);
 }
 
-button:disabled {
+button:disabled,
+fieldset:disabled :is(input, textarea) {
   opacity: 0.5;
   cursor: default;
 }
@@ -4525,7 +4529,7 @@ function mailboxText(actor) {
  * @returns {string[]}
  */
 function troublesOf(actor, { at: now, durable }) {
-  const { id, status, waiting, busyMs, lastFailure } = actor;
+  const { id, status, waiting, busyMs, concurrent, lastFailure } = actor;
   const troubles = [];
   const workflow = actor.className === "Workflow" ? durable?.workflows.find((one) => one.id === id) : undefined;
   if (workflow?.status === "held") troubles.push(\`It is held: \${workflow.error}\`);
@@ -4535,6 +4539,10 @@ function troublesOf(actor, { at: now, durable }) {
   if (lastFailure !== null && isRecent(id, lastFailure, now)) troubles.push(\`It failed \${ago(now - lastFailure.at)}.\`);
   if (waiting > 0) troubles.push(\`\${plural(waiting, "sender is", "senders are")} waiting for space in its mailbox.\`);
   else if (full !== null && full >= FULL_SHARE) troubles.push(\`Its mailbox is \${Math.round(full * 100)} % full.\`);
+  // An actor may well work at its limit, so that matters only if messages wait.
+  if (concurrent !== undefined && concurrent.running >= (concurrent.limit ?? Infinity) && actor.queued > 0) {
+    troubles.push(\`Its concurrent work has reached maxConcurrent (\${concurrent.limit}), so it takes no message.\`);
+  }
   if (busyMs !== null && busyMs > SLOW_MS) troubles.push(\`Its handler has been running for \${duration(busyMs)}.\`);
   return troubles;
 }
@@ -4580,7 +4588,7 @@ class Details {
     const head = html("header", { class: "details-head" }, this.#id, this.#className, this.#stored, this.#close);
     // The error is what people look for, so it must be visible without scrolling.
     this.#panel.append(head, this.#troubles, this.#failure, this.#figures);
-    for (const name of ["State", "Mailbox", "Waiting", "Per second", "Handled", "Restarts", "Children"]) {
+    for (const name of ["State", "Concurrent work", "Mailbox", "Waiting", "Per second", "Handled", "Restarts", "Children"]) {
       const value = html("dd", {}, "");
       this.#values.set(name, value);
       this.#figures.append(html("div", {}, html("dt", {}, name), value));
@@ -4653,13 +4661,14 @@ class Details {
    * @param {ObserverState} state
    */
   #show(actor, state) {
-    const { capacity, busyMs, children, omitted, lastFailure } = actor;
+    const { capacity, busyMs, concurrent, children, omitted, lastFailure } = actor;
     this.#drawn = actor.id;
     show(this.#figures, true);
     setText(this.#className, actor.className);
     setText(this.#troubles, troublesOf(actor, state).join(" "));
     const texts = {
       "State": busyMs === null ? actor.status : \`\${actor.status}, \${duration(busyMs)}\`,
+      "Concurrent work": concurrent === undefined ? "" : concurrentText(concurrent),
       "Mailbox": capacity === null ? \`\${count(actor.queued)}, no limit\` : mailboxText(actor),
       "Waiting": plural(actor.waiting, "sender"),
       "Per second": rate(actor.handledPerSecond),
@@ -4668,6 +4677,7 @@ class Details {
       "Children": count(children.length + omitted),
     };
     for (const [name, text] of Object.entries(texts)) setText(this.#values.get(name) ?? this.#figures, text);
+    show(this.#values.get("Concurrent work")?.parentElement ?? this.#figures, concurrent !== undefined);
     this.#showFailure(lastFailure, state.at);
   }
 
@@ -4681,6 +4691,11 @@ class Details {
     setText(this.#failureTitle, \`Last failure, \${timeOfDay(failure.at)}, \${ago(now - failure.at)}\`);
     setText(this.#failureText, failure.error);
   }
+}
+
+/** @param {NonNullable<ActorState["concurrent"]>} concurrent */
+function concurrentText({ running, limit }) {
+  return limit === null ? \`\${count(running)}, no limit\` : \`\${count(running)} / \${count(limit)}\`;
 }
 
 /**
@@ -8539,7 +8554,8 @@ function drawNextRun({ next, timeZone, every }, now) {
 /** The runs that have not ended. In a backfill, they are older than the last run. @param {ScheduleRow} schedule */
 function drawRunning({ kind, name, running, runningKeys: [key] }) {
   if (key === undefined) return "0";
-  const link = linkTo("workflow", { kind, key }, key.slice(\`\${name}@\`.length));
+  const [time = ""] = key.slice(\`\${name}@\`.length).split("~");
+  const link = html("a", { href: addressOf("workflow", { kind, key }), title: key }, localDate(Date.parse(time)));
   return running === 1 ? link : [link, box("p", "soft", \`and \${count(running - 1)} more\`)];
 }
 
@@ -9470,7 +9486,7 @@ function drawChildren(entries) {
     if (child === undefined) return;
     const effect = " has reached an irreversible step, which is neither stopped nor taken back. Unless its call has " +
       "an undo or the option irreversible, the undos of the steps before it are held until you decide.";
-    node.append("The child ", linkTo("workflow", child), effect);
+    node.append(box("span", "", "The child ", linkTo("workflow", child), effect));
     node.hidden = false;
   });
   return node;
@@ -9790,7 +9806,7 @@ function actionsOf(workflow, known) {
     rerunButton(workflow, known, { step: failedLastStep(workflow) });
   if (!known.control) return [send || rerun || readOnlyNote(known)];
   if (hasEnded(status)) {
-    const fork = workflowButton("fork", workflow, { step: interruptedStep(workflow) });
+    const fork = workflowButton("fork", workflow, { step: workflow.interruptedStep });
     return [rerun, fork, workflowButton("delete", workflow)];
   }
   return [
@@ -9816,14 +9832,9 @@ function drawPendingCancel() {
 }
 
 /** Whether an irreversible step has succeeded, and not only begun. @param {WorkflowDocument} workflow */
-function hasPassedIrreversible({ irreversibleStep, entries, isTerminated }) {
-  const { status = isTerminated ? "unknown" : "done" } = entries.find(({ name }) => name === irreversibleStep) ?? {};
+function hasPassedIrreversible({ irreversibleStep, entries }) {
+  const status = entries.find(({ name }) => name === irreversibleStep)?.status ?? "done";
   return irreversibleStep !== undefined && (status === "done" || status === "skipped");
-}
-
-/** The irreversible step at which a workflow was terminated, if any. @param {WorkflowDocument} workflow */
-function interruptedStep(workflow) {
-  return workflow.isTerminated && !hasPassedIrreversible(workflow) ? workflow.irreversibleStep : undefined;
 }
 
 /**
@@ -9831,14 +9842,14 @@ function interruptedStep(workflow) {
  * @returns {Part}
  */
 function drawIrreversible(workflow) {
-  const { irreversibleStep: step, status, keptFor, advice } = workflow;
+  const { irreversibleStep: step, status, interruptedStep, keptFor, advice } = workflow;
   /** @type {(tone: string, title: string, text: string) => HTMLElement} */
   const notice = (tone, title, text) =>
     keyed("irreversible", box("section", \`reason \${tone}\`, html("h3", {}, title), box("p", "", text)));
-  if (interruptedStep(workflow) !== undefined) {
+  if (interruptedStep !== undefined) {
     const text = 'The workflow cannot be rerun. Check in the other system. If the step has had no effect, "Fork" ' +
       "runs it again, and keeps the steps before it.";
-    return notice("warn", \`The irreversible step "\${step}" may have taken effect.\`, text);
+    return notice("warn", \`The irreversible step "\${interruptedStep}" may have taken effect.\`, text);
   }
   if (keptFor !== undefined) {
     const title = \`The steps before the child "\${keptFor}" were kept.\`;
@@ -10029,6 +10040,11 @@ async function drawChildTrouble({ entries }, { kinds }) {
   return keyed("reason", box("section", "reason warn", title, child.error !== undefined && errorBlock(child)));
 }
 
+/** @param {[string, string]} entry */
+function drawMeta([name, value]) {
+  return html("span", { class: "tag", dir: "auto" }, \`\${name}=\${value}\`);
+}
+
 /**
  * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
@@ -10051,6 +10067,7 @@ function drawFacts(workflow, { at, kinds }) {
     "Forks": forks && box("span", "", ...forks.flatMap((key) => [linkTo("workflow", { kind, key }), " "])),
     "Queue": hasQueue && html("a", { href: addressOf("queues", { kind }) }, kind),
     "Tags": Object.keys(tags).length > 0 && box("span", "", ...tagLinks(kind, tags)),
+    "Meta": workflow.meta && box("span", "", ...Object.entries(workflow.meta).map(drawMeta)),
   });
 }
 

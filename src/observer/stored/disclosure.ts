@@ -100,6 +100,11 @@ export class Disclosure {
     return Object.fromEntries(Object.entries(tags).map(([name, value]) => [name, this.hides(name) ? HIDDEN : value]));
   }
 
+  /** The meta of a workflow. A rule can hide one of its names, or all of them as the field `meta`. */
+  meta(meta: Readonly<Record<string, string>>): Record<string, string> | undefined {
+    return this.tags(this.hides("meta") ? Object.fromEntries(Object.keys(meta).map((name) => [name, HIDDEN])) : meta);
+  }
+
   /** About the first `chars` characters of a value. */
   excerpt(id: string, value: unknown, chars: number): Excerpt | undefined {
     return this.isOn ? this.screen(id, excerptOf(value, [], 0, chars)) : undefined;

@@ -109,6 +109,7 @@ export function historyPage(history: HistoryView, { from, limit, withOutlook }: 
     held: held && withoutUndefined<HistoryError>({ error: held.error, stack: held.stack }),
     isForgotten: wasForgotten(history),
     keepingChild: withOutlook && keepingChildOf(history),
+    openIrreversible: withOutlook && history.open.find(({ isIrreversible }) => isIrreversible)?.name,
     inbox: history.inbox.map((item) => envelopeOf(item).message.type),
   });
 }

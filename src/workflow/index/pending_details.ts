@@ -33,6 +33,8 @@ export interface PendingDetails {
 export interface HistoryDetails {
   /** See `keepingChildOf`. */
   readonly keepingChild?: string | undefined;
+  /** An irreversible step or call that has no outcome. */
+  readonly openIrreversible?: string | undefined;
 }
 
 /** An entry that was read with {@linkcode WITH_PENDING_DETAILS}. */

@@ -101,7 +101,8 @@ function drawNextRun({ next, timeZone, every }, now) {
 /** The runs that have not ended. In a backfill, they are older than the last run. @param {ScheduleRow} schedule */
 function drawRunning({ kind, name, running, runningKeys: [key] }) {
   if (key === undefined) return "0";
-  const link = linkTo("workflow", { kind, key }, key.slice(`${name}@`.length));
+  const [time = ""] = key.slice(`${name}@`.length).split("~");
+  const link = html("a", { href: addressOf("workflow", { kind, key }), title: key }, localDate(Date.parse(time)));
   return running === 1 ? link : [link, box("p", "soft", `and ${count(running - 1)} more`)];
 }
 

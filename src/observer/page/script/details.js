@@ -46,7 +46,7 @@ export class Details {
     const head = html("header", { class: "details-head" }, this.#id, this.#className, this.#stored, this.#close);
     // The error is what people look for, so it must be visible without scrolling.
     this.#panel.append(head, this.#troubles, this.#failure, this.#figures);
-    for (const name of ["State", "Mailbox", "Waiting", "Per second", "Handled", "Restarts", "Children"]) {
+    for (const name of ["State", "Concurrent work", "Mailbox", "Waiting", "Per second", "Handled", "Restarts", "Children"]) {
       const value = html("dd", {}, "");
       this.#values.set(name, value);
       this.#figures.append(html("div", {}, html("dt", {}, name), value));
@@ -119,13 +119,14 @@ export class Details {
    * @param {ObserverState} state
    */
   #show(actor, state) {
-    const { capacity, busyMs, children, omitted, lastFailure } = actor;
+    const { capacity, busyMs, concurrent, children, omitted, lastFailure } = actor;
     this.#drawn = actor.id;
     show(this.#figures, true);
     setText(this.#className, actor.className);
     setText(this.#troubles, troublesOf(actor, state).join(" "));
     const texts = {
       "State": busyMs === null ? actor.status : `${actor.status}, ${duration(busyMs)}`,
+      "Concurrent work": concurrent === undefined ? "" : concurrentText(concurrent),
       "Mailbox": capacity === null ? `${count(actor.queued)}, no limit` : mailboxText(actor),
       "Waiting": plural(actor.waiting, "sender"),
       "Per second": rate(actor.handledPerSecond),
@@ -134,6 +135,7 @@ export class Details {
       "Children": count(children.length + omitted),
     };
     for (const [name, text] of Object.entries(texts)) setText(this.#values.get(name) ?? this.#figures, text);
+    show(this.#values.get("Concurrent work")?.parentElement ?? this.#figures, concurrent !== undefined);
     this.#showFailure(lastFailure, state.at);
   }
 
@@ -147,6 +149,11 @@ export class Details {
     setText(this.#failureTitle, `Last failure, ${timeOfDay(failure.at)}, ${ago(now - failure.at)}`);
     setText(this.#failureText, failure.error);
   }
+}
+
+/** @param {NonNullable<ActorState["concurrent"]>} concurrent */
+function concurrentText({ running, limit }) {
+  return limit === null ? `${count(running)}, no limit` : `${count(running)} / ${count(limit)}`;
 }
 
 /**

@@ -86,7 +86,7 @@ export function mailboxText(actor) {
  * @returns {string[]}
  */
 export function troublesOf(actor, { at: now, durable }) {
-  const { id, status, waiting, busyMs, lastFailure } = actor;
+  const { id, status, waiting, busyMs, concurrent, lastFailure } = actor;
   const troubles = [];
   const workflow = actor.className === "Workflow" ? durable?.workflows.find((one) => one.id === id) : undefined;
   if (workflow?.status === "held") troubles.push(`It is held: ${workflow.error}`);
@@ -96,6 +96,10 @@ export function troublesOf(actor, { at: now, durable }) {
   if (lastFailure !== null && isRecent(id, lastFailure, now)) troubles.push(`It failed ${ago(now - lastFailure.at)}.`);
   if (waiting > 0) troubles.push(`${plural(waiting, "sender is", "senders are")} waiting for space in its mailbox.`);
   else if (full !== null && full >= FULL_SHARE) troubles.push(`Its mailbox is ${Math.round(full * 100)} % full.`);
+  // An actor may well work at its limit, so that matters only if messages wait.
+  if (concurrent !== undefined && concurrent.running >= (concurrent.limit ?? Infinity) && actor.queued > 0) {
+    troubles.push(`Its concurrent work has reached maxConcurrent (${concurrent.limit}), so it takes no message.`);
+  }
   if (busyMs !== null && busyMs > SLOW_MS) troubles.push(`Its handler has been running for ${duration(busyMs)}.`);
   return troubles;
 }

@@ -71,7 +71,7 @@ function drawChildren(entries) {
     if (child === undefined) return;
     const effect = " has reached an irreversible step, which is neither stopped nor taken back. Unless its call has " +
       "an undo or the option irreversible, the undos of the steps before it are held until you decide.";
-    node.append("The child ", linkTo("workflow", child), effect);
+    node.append(box("span", "", "The child ", linkTo("workflow", child), effect));
     node.hidden = false;
   });
   return node;

@@ -86,7 +86,7 @@ function actionsOf(workflow, known) {
     rerunButton(workflow, known, { step: failedLastStep(workflow) });
   if (!known.control) return [send || rerun || readOnlyNote(known)];
   if (hasEnded(status)) {
-    const fork = workflowButton("fork", workflow, { step: interruptedStep(workflow) });
+    const fork = workflowButton("fork", workflow, { step: workflow.interruptedStep });
     return [rerun, fork, workflowButton("delete", workflow)];
   }
   return [
@@ -112,14 +112,9 @@ function drawPendingCancel() {
 }
 
 /** Whether an irreversible step has succeeded, and not only begun. @param {WorkflowDocument} workflow */
-function hasPassedIrreversible({ irreversibleStep, entries, isTerminated }) {
-  const { status = isTerminated ? "unknown" : "done" } = entries.find(({ name }) => name === irreversibleStep) ?? {};
+function hasPassedIrreversible({ irreversibleStep, entries }) {
+  const status = entries.find(({ name }) => name === irreversibleStep)?.status ?? "done";
   return irreversibleStep !== undefined && (status === "done" || status === "skipped");
-}
-
-/** The irreversible step at which a workflow was terminated, if any. @param {WorkflowDocument} workflow */
-function interruptedStep(workflow) {
-  return workflow.isTerminated && !hasPassedIrreversible(workflow) ? workflow.irreversibleStep : undefined;
 }
 
 /**
@@ -127,14 +122,14 @@ function interruptedStep(workflow) {
  * @returns {Part}
  */
 function drawIrreversible(workflow) {
-  const { irreversibleStep: step, status, keptFor, advice } = workflow;
+  const { irreversibleStep: step, status, interruptedStep, keptFor, advice } = workflow;
   /** @type {(tone: string, title: string, text: string) => HTMLElement} */
   const notice = (tone, title, text) =>
     keyed("irreversible", box("section", `reason ${tone}`, html("h3", {}, title), box("p", "", text)));
-  if (interruptedStep(workflow) !== undefined) {
+  if (interruptedStep !== undefined) {
     const text = 'The workflow cannot be rerun. Check in the other system. If the step has had no effect, "Fork" ' +
       "runs it again, and keeps the steps before it.";
-    return notice("warn", `The irreversible step "${step}" may have taken effect.`, text);
+    return notice("warn", `The irreversible step "${interruptedStep}" may have taken effect.`, text);
   }
   if (keptFor !== undefined) {
     const title = `The steps before the child "${keptFor}" were kept.`;
@@ -325,6 +320,11 @@ async function drawChildTrouble({ entries }, { kinds }) {
   return keyed("reason", box("section", "reason warn", title, child.error !== undefined && errorBlock(child)));
 }
 
+/** @param {[string, string]} entry */
+function drawMeta([name, value]) {
+  return html("span", { class: "tag", dir: "auto" }, `${name}=${value}`);
+}
+
 /**
  * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
@@ -347,5 +347,6 @@ function drawFacts(workflow, { at, kinds }) {
     "Forks": forks && box("span", "", ...forks.flatMap((key) => [linkTo("workflow", { kind, key }), " "])),
     "Queue": hasQueue && html("a", { href: addressOf("queues", { kind }) }, kind),
     "Tags": Object.keys(tags).length > 0 && box("span", "", ...tagLinks(kind, tags)),
+    "Meta": workflow.meta && box("span", "", ...Object.entries(workflow.meta).map(drawMeta)),
   });
 }
