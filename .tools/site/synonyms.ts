@@ -128,6 +128,7 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
   },
   "actors/meta_and_hooks": {
     "meta": "request context, context propagation, metadata, baggage, correlation id",
+    "hooks": "middleware, call filter, interceptor",
   },
   "actors/remote_actors": {
     "remote-actors": "remoting, RPC, gRPC, distributed Erlang, Artery",

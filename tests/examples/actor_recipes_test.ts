@@ -12,7 +12,7 @@ needs("read");
 /** Starts the dispatcher. `submit` asks for a job that takes `ms`, and `started` lists the jobs that have begun. */
 async function sharedQueue({ run, clock }: RecipeContext) {
   const code = await blockOf("recipes/actors", "class Dispatcher");
-  const dispatcher = await run(code, "ask(system.spawn(() => new Dispatcher()))");
+  const dispatcher = await run(code, "ask(spawnDispatcher(system))");
   const started: string[] = [];
   function submit(name: string, ms: number): Promise<string> {
     async function job(): Promise<string> {

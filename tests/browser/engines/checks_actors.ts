@@ -60,6 +60,13 @@ export const ACTOR_CHECKS: readonly EngineCheck[] = [
     },
   },
   {
+    name: "actors: concurrent work may ask and tell its own actor, and passes a hook",
+    async run(browser) {
+      assertEquals(await runTrial(browser, "crawlConcurrently"), { visits: 31, hooks: 32 });
+      assertEquals(await browser.evaluate("printed"), []);
+    },
+  },
+  {
     name: "actors: a failure is logged with its frames, and its repeats are grouped by where they were thrown",
     async run(browser) {
       await runTrial(browser, "fail");

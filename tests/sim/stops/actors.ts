@@ -62,6 +62,9 @@ export class Worker extends MethodActor {
       ctx.spawnChild(() => new Worker(app, { ...this.#service, hookMs: 0 }, { job: task }));
       return "begun";
     }
+    if (task.style === "concurrent") {
+      return ctx.concurrently((signal) => app.work(task, signal).then(() => app.finish(task, this.total)));
+    }
     const answer = app.work(task, ctx.signal).then(() => app.finish(task, this.total));
     if (task.style !== "late") return answer;
     const reply = new LateReply<string>();

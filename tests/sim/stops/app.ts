@@ -173,12 +173,14 @@ export class App {
     const { entities, entities: { system } } = this;
     const { id, kind } = service;
     const make = () => new Worker(this, service);
-    if (kind === "ordinary") this.#local.set(id, system.spawn(make));
-    if (kind === "pool") this.#local.set(id, pool(KEYS.map(() => system.spawn(make))));
+    // A backlog of concurrent tasks reaches this limit.
+    const limit = id % 2 === 0 ? { maxConcurrent: 4 } : {};
+    if (kind === "ordinary") this.#local.set(id, system.spawn(make, limit));
+    if (kind === "pool") this.#local.set(id, pool(KEYS.map(() => system.spawn(make, limit))));
     if (kind === "child") this.#local.set(id, await ask(system.spawn(() => new Parent())).hire({ make }));
     if (kind === "durable") entities.host(ledgersOf(id), () => new Ledger(this));
     if (kind !== "keyed") return;
-    const options = this.records.program.hasStore ? {} : { handover: (worker: Worker) => worker.total };
+    const options = this.records.program.hasStore ? limit : { ...limit, handover: (worker: Worker) => worker.total };
     entities.hostInMemory(workersOf(id), (_, total?: string[]) => new Worker(this, service, { total }), options);
   }
 }

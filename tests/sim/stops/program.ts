@@ -25,7 +25,7 @@ const CHOICES = {
   hook: ["report", "report", "key-save", "key-save", "ordinary-save"],
   how: ["tell", "ask"],
   // With "started", the receiver spawns a child, which does the task in its `started` hook.
-  style: ["handler", "handler", "handler", "signal", "pipe", "late", "stream", "started"],
+  style: ["handler", "handler", "handler", "signal", "pipe", "late", "stream", "started", "concurrent", "concurrent"],
   endless: ["none", "none", "none", "poll", "subscription"],
 } as const;
 

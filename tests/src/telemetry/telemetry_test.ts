@@ -2,7 +2,7 @@
 
 import { SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
-import { ActorSystem, AskTimeoutError, CinemaError, Rejection, SupervisorStrategy } from "../../../mod.ts";
+import { ActorSystem, around, AskTimeoutError, CinemaError, Rejection, SupervisorStrategy } from "../../../mod.ts";
 import { Guard } from "../../../src/telemetry/guard.ts";
 import { startTelemetry } from "../../../src/telemetry/mod.ts";
 import { Spans } from "../../../src/telemetry/spans.ts";
@@ -41,6 +41,29 @@ Deno.test("an ask's span is the parent of its handler's span and of the messages
     "cinema.message.type": "do",
     "cinema.mailbox.wait_ms": 0,
   });
+});
+
+Deno.test("hooks and concurrent work run in the handler's span, which ends with that work", async () => {
+  using otel = new MemoryTelemetry();
+  using _telemetry = startTelemetry();
+  await using stage = new Stage();
+  const seen: (string | undefined)[] = [];
+  around(stage.system, async (_, run) => {
+    await Promise.resolve();
+    seen.push(activeName(otel));
+    await run();
+  });
+  const [a, b] = [await stage.spawn("a", {}, { strategy: SupervisorStrategy.resume }), await stage.spawn("b")];
+  const ends = [() => b.send(act(() => {})), boom, hang];
+  for (const end of ends) a.trySend(act((ctx) => ctx.concurrently(() => ctx.sleep(10).then(end))));
+  await stage.clock.advance(5);
+  assertEquals(otel.spans.map(({ ends }) => ends), [0, 0, 0]);
+  await stage.clock.advance(5);
+  await stage.system.stop(a);
+  assertEquals(otel.tree, ["handle do", "  ask do", "    handle do", "handle do", "handle do"]);
+  assertEquals(otel.spans[1]!.status.code, SpanStatusCode.ERROR);
+  assertEquals(otel.unbalanced, []);
+  assertEquals(seen, Array(4).fill("handle do"));
 });
 
 Deno.test("a message is handled in its sender's trace, even when several sends share a microtask", async () => {

@@ -5,6 +5,7 @@
 
 import {
   ActorSystem,
+  around,
   ask,
   type ContextOf,
   LateReply,
@@ -103,6 +104,28 @@ const trials = {
     }));
     await system.shutdown();
     return reports;
+  },
+
+  /** Crawls a tree of pages with a full mailbox at `maxConcurrent`, inside a hook. */
+  async crawlConcurrently(): Promise<Record<string, number>> {
+    const counts = { visits: 0, hooks: 0 };
+    class Crawler extends MethodActor {
+      visit({ depth }: { depth: number }, ctx: ContextOf<Crawler>): LateReply<number> {
+        return ctx.concurrently(async (signal) => {
+          await ctx.sleep(1);
+          if (depth === 0) await ask(ctx.address).ping({}, { signal });
+          for (let link = 0; link < (depth < 2 ? 5 : 0); link++) await tell(ctx.address).visit({ depth: depth + 1 });
+          return ++counts.visits;
+        });
+      }
+      ping(): void {}
+    }
+    const system = new ActorSystem({ askTimeout: 20_000 });
+    around(system, (_, run) => run().finally(() => counts.hooks++));
+    await ask(system.spawn(() => new Crawler(), { maxConcurrent: 2, capacity: 2 })).visit({ depth: 0 });
+    await whenIdle(system);
+    await system.shutdown();
+    return counts;
   },
 
   /** Starts a tree whose first child is the slowest, and lets a failure restart the whole tree. */

@@ -30,12 +30,14 @@ const FAILED_ASK = new MailboxClosedError("Another actor has ended", { target: "
 
 /** Records each note in the ledger, and then works and ends as the note's draft says. */
 export class Desk extends MethodActor {
+  readonly #isConcurrent: boolean;
   readonly #ledger: Ledger;
   readonly #run: Run;
   readonly #key: string | undefined;
 
-  constructor(ledger: Ledger, run: Run, key?: string) {
+  constructor(setup: Setup, ledger: Ledger, run: Run, key?: string) {
     super();
+    this.#isConcurrent = setup.maxConcurrent !== undefined;
     this.#ledger = ledger;
     this.#run = run;
     this.#key = key;
@@ -44,11 +46,20 @@ export class Desk extends MethodActor {
   async note({ id }: { id: number; padding: string }, ctx: ContextOf<Desk>): Promise<string | LateReply<string>> {
     const where = { run: this.#run, actor: ctx.address, key: this.#key };
     const { burst: { workMs }, draft: { end, replyBytes = 8 } } = this.#ledger.handle(id, where);
+    const finish = (): string => {
+      if (end === "throw") throw id % 2 === 0 ? new Error("A bug") : FAILED_ASK;
+      if (end === "reject") throw new Rejection("No", id);
+      if (end === "stop" && workMs > 0) ctx.stop();
+      return paddingOf(id, replyBytes);
+    };
+    // A concurrent desk still handles some notes in their turns, so that both kinds meet.
+    if (this.#isConcurrent && id % 5 !== 0) {
+      this.#ledger.history.count("concurrent work");
+      const ms = workMs + (end === "late" ? LATE_REPLY_MS : 0);
+      return ctx.concurrently(() => ms > 0 ? ctx.sleep(ms).then(finish) : finish());
+    }
     if (workMs > 0) await ctx.sleep(workMs);
-    if (end === "throw") throw id % 2 === 0 ? new Error("A bug") : FAILED_ASK;
-    if (end === "reject") throw new Rejection("No", id);
-    if (end === "stop" && workMs > 0) ctx.stop();
-    if (end !== "late") return paddingOf(id, replyBytes);
+    if (end !== "late") return finish();
     const reply = new LateReply<string>();
     this.#run.sleep(LATE_REPLY_MS).then(() => reply.resolve(paddingOf(id, replyBytes)));
     return reply;
@@ -110,8 +121,8 @@ export class Desks implements Workload {
     const strategy = restartsKeys ? RESTART : SupervisorStrategy.stop;
     const options = { always: ["singleton"], idleTimeout: 2_000, strategy };
     for (const speed of ["quick", "slow"] as const) {
-      const factory = (key: string) => new Desk(this.#ledger, run, `${speed}/${key}`);
-      entities.hostInMemory(DESK_KINDS[speed], factory, { ...options, ...MAILBOXES[speed] });
+      const factory = (key: string) => new Desk(this.#setup, this.#ledger, run, `${speed}/${key}`);
+      entities.hostInMemory(DESK_KINDS[speed], factory, { ...options, ...this.#boundsOf(speed) });
     }
     follow(entities.events, (event) => {
       if (event.kind.startsWith("shard")) this.#ledger.history.note("shards", `${run.name}: ${JSON.stringify(event)}`);
@@ -139,10 +150,16 @@ export class Desks implements Workload {
     });
   }
 
+  #boundsOf(speed: "quick" | "slow"): { capacity?: number; maxConcurrent?: number } {
+    const { maxConcurrent } = this.#setup;
+    return { ...MAILBOXES[speed], ...speed === "slow" && maxConcurrent !== undefined && { maxConcurrent } };
+  }
+
   /** Registers a desk, and replaces it whenever it has ended. */
   async #keepDesk(run: Run, speed: "quick" | "slow"): Promise<void> {
     while (!run.leaving.signal.aborted) {
-      const desk = run.system.spawn(() => new Desk(this.#ledger, run), { strategy: RESTART, ...MAILBOXES[speed] });
+      const options = { strategy: RESTART, ...this.#boundsOf(speed) };
+      const desk = run.system.spawn(() => new Desk(this.#setup, this.#ledger, run), options);
       this.#desks.set(`${run.name} ${speed}`, desk);
       run.node.register(`${speed}-${run.host}`, desk, DESK_PROTOCOL);
       run.node.register(speed, desk, DESK_PROTOCOL, { group: true });

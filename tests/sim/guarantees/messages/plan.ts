@@ -29,6 +29,8 @@ export interface Setup extends FleetSetup {
   readonly restartsKeys: boolean;
   /** Whether nobody reads the events of nodes and clients, so that their dead letters are logged. */
   readonly ignoresEvents?: boolean;
+  /** If it is set, the desks work in `ctx.concurrently`, and a slow desk has this limit. */
+  readonly maxConcurrent?: number | undefined;
 }
 
 /** One message of a burst. */
@@ -87,6 +89,11 @@ export function keyOf(route: Route): string {
 }
 
 export function draw(dice: Dice, seed: number): { setup: Setup; steps: Step[] } {
+  const { setup, steps } = drawPlan(dice, seed);
+  return { setup: { ...setup, maxConcurrent: dice.mostly(undefined, 0.4, [1, 3, 1_000]) }, steps };
+}
+
+function drawPlan(dice: Dice, seed: number): { setup: Setup; steps: Step[] } {
   if (isDense(seed)) return drawMoves(dice);
   if (seed % 10 === 5) return drawOverload(dice);
   const paths = dice.some([...PATHS, "key"]);
