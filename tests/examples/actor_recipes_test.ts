@@ -44,13 +44,13 @@ recipeTest("the shared queue keeps all its workers after failures and rejections
   assertEquals(await results, ["a at 100", "b at 100", "c at 100"]);
 });
 
-recipeTest("the shared queue skips the asks that have timed out, except that at its head", async (test) => {
+recipeTest("the shared queue skips the asks that have timed out", async (test) => {
   const { submit, started } = await sharedQueue(test);
-  const names = ["a", "b", "c", "head", "second", "third"];
+  const names = ["a", "b", "c", "d", "e"];
   const timeouts = Promise.all(names.map((name) => assertRejects(() => submit(name, 6_000), AskTimeoutError)));
   await test.clock.advance(20_000);
   await timeouts;
-  assertEquals(started, ["a", "b", "c", "head"]);
+  assertEquals(started, ["a", "b", "c"]);
 });
 
 recipeTest("a shutdown finishes the jobs of the shared queue", async (test) => {

@@ -20,7 +20,7 @@ const Tills = entity<Till>("till");
 
 Deno.test("A hook sees each call once, and its refusal leaves neither a stored reply nor a stored tell", async () => {
   await using shop = await Shop.open();
-  await using node = await shop.node();
+  await using node = await shop.node({ hostsEchoes: false });
   const { entities } = node;
   const ends: string[] = [];
   around(entities.system, async ({ key }, run) => void ends.push(`${key} ${await run().catch(String)}`));
@@ -39,5 +39,5 @@ Deno.test("A hook sees each call once, and its refusal leaves neither a stored r
   for (const name of ["eve", "ada"]) await as(name, () => ask(entities.at(Tills, "a")).pass());
   await until(() => ends.length === 4);
   assertEquals(ends.toSorted(), ["a undefined", "a undefined", "next 1", "next Rejection: Forbidden"]);
-  await until(async () => (await shop.run("select * from cinema.tell")).length === 0);
+  await shop.drained();
 });

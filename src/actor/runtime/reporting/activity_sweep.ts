@@ -59,7 +59,7 @@ export class ActivitySweep {
       if (cell !== undefined && children.has(cell) && this.#snapshot - at < LINGER) seenAt.set(cell, at);
     }
     // An actor with fast handlers always looks idle, so windows overlap to compare two samples of its message count.
-    const window = children.around(before?.cursor?.deref(), 2 * this.#stride);
+    const window = windowOf(children, before?.cursor?.deref(), 2 * this.#stride);
     const taken = new WeakMap<Cell, number>();
     const troubled = new Set<Cell>();
     for (const cell of [...seenAt.keys(), ...window]) {
@@ -84,4 +84,13 @@ export class ActivitySweep {
     if (loop.stage === "restarting" || (mailbox?.waiting ?? 0) > 0) return true;
     return (mailbox !== undefined || loop.restarts > 0) && this.#hasFailed(cell.id);
   }
+}
+
+/** Up to `count` children from `start` on, continuing with the oldest after the youngest. */
+function windowOf(children: Children, start: Cell | undefined, count: number): Cell[] {
+  const [oldest] = children.first(1);
+  const cells: Cell[] = [];
+  let cell = start !== undefined && children.has(start) ? start : oldest;
+  for (; cells.length < Math.min(count, children.size); cell = cell!.youngerSibling ?? oldest) cells.push(cell!);
+  return cells;
 }
