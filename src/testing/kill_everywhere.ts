@@ -21,6 +21,9 @@ export interface KillOptions {
    * The maximum number of kill points to test, spread evenly over the scenario. Each costs one run, and a scenario of
    * 1,000 steps has 2,000 kill points.
    *
+   * Set it to test an endless scenario on purpose: `after` is then called at the 2,000th repetition, and the scenario
+   * ends if it passes.
+   *
    * @default {Infinity}
    */
   readonly maxPoints?: number;

@@ -28,6 +28,14 @@ import { refuseUnknown } from "../../base/options/check_options.ts";
  * Each queue is a durable actor of the built-in kind `cinema.queue`, whose key is the name of the workflow's kind. It
  * appears in exports and events.
  *
+ * When a deployment or an override changes these options:
+ *
+ * - If you add `group`, the workflows that are already waiting all count as one group.
+ * - If you remove a paused queue, its waiting workflows stay until you call `resumeQueue`.
+ * - If you lengthen the `per` of a `groupRate`, the workflows that began within the old period still count, but earlier
+ *   ones do not.
+ * - A `limit` or `groupLimit` of 1 guarantees the order of awaited starts only if you pass it to `host`.
+ *
  * @typeParam I The input.
  */
 export interface QueueOptions<I> {
