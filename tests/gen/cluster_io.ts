@@ -4,3 +4,4 @@ await import("../support/quiet.ts");
 await import("../cluster/compat/peering_test.ts");
 await import("../cluster/node/actor_watches_memory_test.ts");
 await import("../cluster/threads/log_test.ts");
+await import("../cluster/threads/meta_test.ts");

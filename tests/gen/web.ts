@@ -13,6 +13,7 @@ await import("../src/web/framed_value_test.ts");
 await import("../src/web/gateway_test.ts");
 await import("../src/web/guarantees_test.ts");
 await import("../src/web/live_test.ts");
+await import("../src/web/meta_test.ts");
 await import("../src/web/missed_presence_test.ts");
 await import("../src/web/network_conditions_test.ts");
 await import("../src/web/overload_test.ts");

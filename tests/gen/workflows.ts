@@ -60,6 +60,7 @@ await import("../src/workflow/journal/reruns_test.ts");
 await import("../src/workflow/journal/reuse_test.ts");
 await import("../src/workflow/journal/unreceived_test.ts");
 await import("../src/workflow/lending/lending_test.ts");
+await import("../src/workflow/meta_test.ts");
 await import("../src/workflow/output/erased_test.ts");
 await import("../src/workflow/output/output_test.ts");
 await import("../src/workflow/output/reruns_test.ts");

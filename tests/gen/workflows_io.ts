@@ -15,3 +15,4 @@ await import("../src/workflow/journal/actor_replies_test.ts");
 await import("../src/workflow/schedule/dialects_test.ts");
 await import("../src/workflow/schedule/formats_test.ts");
 await import("../src/workflow/steps/aborted_attempts_test.ts");
+await import("../src/workflow/stored_meta_test.ts");

@@ -200,3 +200,31 @@ test(
     assertStringIncludes(warnings.join(), "in the module that calls Entities.open()");
   },
 );
+
+for (const isProduction of [false, true]) {
+  const where = isProduction ? "in production" : "after a reload";
+  test(`a call keeps its meta between two loaded copies ${where}`, isProduction, async (path) => {
+    const loadEcho = async (library: any) => {
+      class Echo extends library.DurableMethodActor {
+        meta(): object {
+          return library.currentMeta();
+        }
+      }
+      const Echoes = library.entity("echo");
+      const entities = await library.Entities.open(path);
+      entities.host(Echoes, () => new (Echo as any)({}));
+      return { entities, echo: library.ask(entities.at(Echoes, "a")) };
+    };
+    const one = await loadEcho(first);
+    await using _one = one.entities;
+    const two = await loadEcho(second);
+    await using _two = two.entities;
+    const meta = { requestId: "7" };
+    for (const { echo } of [one, two]) {
+      for (const { withMeta } of [first, second]) {
+        assertEquals(await withMeta(meta, () => echo.meta()), meta);
+      }
+      assertEquals(await echo.meta(), {});
+    }
+  });
+}

@@ -1,0 +1,188 @@
+import { assertEquals, assertThrows } from "@std/assert";
+import {
+  type ActorRef,
+  ask,
+  type ContextOf,
+  currentMeta,
+  LateReply,
+  type MessagesOf,
+  MethodActor,
+  pool,
+  replyStream,
+  setLogger,
+  SupervisorStrategy,
+  tell,
+  withMeta,
+} from "../../../mod.ts";
+import { metaOfText } from "../../../src/actor/meta.ts";
+import { test } from "../../support/pure.ts";
+import { as, tenant } from "../../support/tenants.ts";
+import { VirtualSystem } from "../../support/virtual.ts";
+
+class Witness extends MethodActor {
+  readonly #seen: Record<string, string>;
+
+  constructor(seen: Record<string, string>) {
+    super();
+    this.#seen = seen;
+  }
+  async note({ what }: { what: string }, ctx: ContextOf<Witness>): Promise<void> {
+    await ctx.sleep(1);
+    this.#seen[what] = tenant();
+  }
+}
+
+test("withMeta merges into the current meta, and undefined removes a name", () => {
+  withMeta({ tenant: "acme", requestId: "1" }, () => {
+    assertEquals(withMeta({ requestId: "2" }, currentMeta), { tenant: "acme", requestId: "2" });
+    assertEquals(withMeta({ tenant: undefined }, currentMeta), { requestId: "1" });
+    assertThrows(() => Object.assign(currentMeta(), { tenant: "other" }), TypeError);
+  });
+  assertEquals(currentMeta(), {});
+});
+
+test("withMeta throws for anything but a short record of strings, without calling its function", () => {
+  const refuse = (values: unknown, type: ErrorConstructor, text: string) =>
+    assertThrows(() => withMeta(values as never, () => assertEquals("called", "not called")), type, text);
+  refuse({ tenant: 7 }, TypeError, '"tenant": it must be a string, but is of the type number');
+  refuse({ tenant: null }, TypeError, "but is null");
+  for (const values of [null, "acme", ["acme"], new Map([["tenant", "acme"]]), Promise.resolve({})]) {
+    refuse(values, TypeError, "it must be a plain object");
+  }
+  const longest = "x".repeat(1_024 - '{"tenant":""}'.length);
+  assertEquals(as(longest, tenant), longest);
+  refuse({ tenant: `${longest}x` }, RangeError, "1025 characters: the limit is 1024");
+  as(longest, () => refuse({ requestId: "" }, RangeError, "the limit is 1024"));
+  assertThrows(() => withMeta({}, Promise.resolve() as never), TypeError, "must be a function");
+});
+
+test("meta that is read from a text is checked like that of withMeta", () => {
+  assertEquals(metaOfText('{"tenant":"acme"}')?.values, { tenant: "acme" });
+  for (const text of ['["acme"]', "null", '"acme"', '{"tenant":{}}', "{", `{"tenant":""${" ".repeat(1_024)}}`]) {
+    assertThrows(() => metaOfText(text), Error, undefined, text);
+  }
+});
+
+test("each message that waits for a full mailbox keeps its sender's meta, or its lack of one", async () => {
+  await using system = new VirtualSystem();
+  const seen: Record<string, string> = {};
+  const witness = system.spawn(() => new Witness(seen), { capacity: 1 });
+  const workers = pool([witness]);
+  const sent = Promise.all([
+    as("a", () => tell(witness).note({ what: "tell" })),
+    as("b", () => ask(witness).note({ what: "ask" })),
+    tell(witness).note({ what: "bare" }),
+    as("c", () => tell(workers).note({ what: "pool" })),
+  ]);
+  await system.clock.advance(10);
+  await sent;
+  assertEquals(seen, { tell: "a", ask: "b", bare: "nobody", pool: "c" });
+});
+
+test("the chunks of writable() have the meta of that call, whoever writes them", async () => {
+  await using system = new VirtualSystem();
+  const seen: Record<string, string> = {};
+  const witness = system.spawn(() => new Witness(seen));
+  const addresses: Record<string, ActorRef<MessagesOf<Witness>>> = { actor: witness, pool: pool([witness]) };
+  for (const [name, addr] of Object.entries(addresses)) {
+    for (
+      const [what, stream] of [[name, as("owner", () => addr.writable())], [`bare ${name}`, addr.writable()]] as const
+    ) {
+      const writer = stream.getWriter();
+      await writer.ready;
+      await system.clock.settle();
+      await as("writer", () => writer.write({ type: "note", what }));
+    }
+  }
+  await system.clock.advance(10);
+  assertEquals(seen, { "actor": "owner", "bare actor": "nobody", "pool": "owner", "bare pool": "nobody" });
+});
+
+test("work that continues a call has its meta, and work that outlives the call has none", async () => {
+  const seen: Record<string, string> = {};
+  const see = (what: string) => void (seen[what] = tenant());
+  const pull = (controller: ReadableStreamDefaultController) => {
+    see("stream's source");
+    controller.enqueue(1);
+    controller.close();
+  };
+  const source = new ReadableStream({ pull }, { highWaterMark: 0 });
+  class Child extends MethodActor {
+    constructor() {
+      super();
+      see("child's constructor");
+    }
+    override started(): void {
+      see("child");
+    }
+  }
+  class Room extends MethodActor {
+    join(_: object, ctx: ContextOf<Room>): LateReply<string> {
+      ctx.spawnChild(() => new Child());
+      ctx.runLater(1, { type: "note", what: "timer" });
+      ctx.pipeToSelf(ctx.sleep(1), () => ({ type: "note", what: "pipe" }));
+      ctx.addStream(source, { item: () => see("stream") });
+      const reply = new LateReply<string>();
+      ctx.sleep(1).then(() => reply.resolve(tenant()));
+      return reply;
+    }
+    read(_: object, ctx: ContextOf<Room>): ReadableStream<string> {
+      return replyStream(ctx, async function* () {
+        yield tenant();
+      });
+    }
+    note({ what }: { what: string }): void {
+      see(what);
+    }
+    override stopped(): void {
+      see("stopped");
+    }
+  }
+  await using system = new VirtualSystem();
+  const room = system.spawn(() => new Room());
+  const joined = as("ada", () => ask(room).join());
+  const stream = await as("ada", () => ask(room).read());
+  await system.clock.advance(5);
+  seen["late reply"] = await joined;
+  seen["reply stream"] = (await as("bob", () => Array.fromAsync(stream))).join();
+  await as("bob", () => system.stop(room));
+  assertEquals(seen, {
+    "pipe": "ada",
+    "late reply": "ada",
+    "reply stream": "ada",
+    "child's constructor": "nobody",
+    "child": "nobody",
+    "timer": "nobody",
+    "stream": "nobody",
+    "stream's source": "nobody",
+    "stopped": "nobody",
+  });
+});
+
+test("the logger gets a failure in the meta of its call, also for a primitive or a shared error", async () => {
+  class Thrower extends MethodActor {
+    fail({ error }: { error: unknown }): void {
+      throw error;
+    }
+  }
+  const logged: Record<string, string> = {};
+  setLogger(({ subject }) => void (logged[subject] ??= tenant()));
+  try {
+    const shared = new Error("The shared load has failed");
+    for (const errors of [{ a: "a text", b: "a text", nobody: "a text" }, { a: shared, b: shared, nobody: shared }]) {
+      // A system groups equal failures, so each actor gets its own.
+      await using stack = new AsyncDisposableStack();
+      const told = Object.entries(errors).map(([id, error]) => {
+        const system = stack.use(new VirtualSystem());
+        const thrower = system.spawn(() => new Thrower(), { name: id, strategy: SupervisorStrategy.resume });
+        return withMeta({ tenant: id === "nobody" ? undefined : id }, () => tell(thrower).fail({ error }));
+      });
+      await Promise.all(told);
+      await stack.disposeAsync();
+      assertEquals(logged, { "/a": "a", "/b": "b", "/nobody": "nobody" });
+      for (const subject of Object.keys(logged)) delete logged[subject];
+    }
+  } finally {
+    setLogger(undefined);
+  }
+});
