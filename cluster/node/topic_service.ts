@@ -5,42 +5,54 @@
  */
 
 import type { Message } from "../../mod.ts";
-import { type Codec, NoRouteError, type Protocol, protocol } from "../../remote/mod.ts";
+import { type Codec, json, NoRouteError, type Protocol, protocol } from "../../remote/mod.ts";
 import { decodeText, utf8Of } from "../../remote/spi.ts";
 import type { OpenTopicService } from "../../src/actor/spi.ts";
 import type { MemberRecord } from "../membership/member.ts";
 import type { Services } from "./services.ts";
 
-type Batch = (Message<number> & { type: "ask" } | Message & { type: "tell" }) & { readonly body: unknown };
+type Batch = (Message<number> & { type: "ask" } | Message & { type: "tell" }) & { readonly parts: readonly string[] };
 
-/** A batch has only strings and numbers, so it needs none of the checks of `json()`. */
-function plainJson<T>(): Codec<T> {
-  return { encode: (value) => utf8Of(JSON.stringify(value)), decode: (bytes) => JSON.parse(decodeText(bytes)) };
+/** The parts of a batch, with a NUL between them. */
+function codecOf<B extends Batch>(type: B["type"]): Codec<B> {
+  return {
+    encode: ({ parts }) => utf8Of(parts.join("\0")),
+    decode(bytes): B {
+      const parts: string[] = [];
+      for (let start = 0; start <= bytes.length;) {
+        const found = bytes.indexOf(0, start);
+        const end = found === -1 ? bytes.length : found;
+        parts.push(decodeText(bytes.subarray(start, end)));
+        start = end + 1;
+      }
+      return { type, parts } as unknown as B;
+    },
+  };
 }
 
 /** Returns the function with which topics open their service on a node. */
 export function topicServiceOf(services: Services, members: () => readonly MemberRecord[]): OpenTopicService {
   return ({ receive, changed, mayAnnounceLeave }) => {
     const batches: Protocol<Batch> = protocol<Batch>({
-      ask: { name: "cinema.topic.Ask", request: plainJson(), reply: plainJson() },
-      tell: { name: "cinema.topic.Tell", request: plainJson() },
+      ask: { name: "cinema.topic.Ask", request: codecOf("ask"), reply: json() },
+      tell: { name: "cinema.topic.Tell", request: codecOf("tell") },
     });
     const service = services.open<Batch>({
       name: "topics",
       protocol: batches,
       isUntraced: true,
-      receive: ({ body }) => receive(body),
+      receive: ({ parts }) => receive(parts),
       changed: ({ kind }) => kind === "liveness" && changed(),
     });
     services.mayAnnounceLeave = mayAnnounceLeave;
     return {
       self: () => service.self,
       members,
-      ask: (node, body, timeout) =>
-        (service.ask(node, { type: "ask", body }, { timeout }) as Promise<number>).catch((error) =>
+      ask: (node, parts, timeout) =>
+        (service.ask(node, { type: "ask", parts }, { timeout }) as Promise<number>).catch((error) =>
           error instanceof NoRouteError ? "absent" : error
         ),
-      tryTell: (node, body) => service.tryTell(node, { type: "tell", body }) === "sent",
+      tryTell: (node, parts) => service.tryTell(node, { type: "tell", parts }) === "sent",
       close: () => service.close(),
     };
   };

@@ -25,8 +25,8 @@ export interface NamedTopic {
 export interface TopicItem {
   readonly topic: NamedTopic;
   readonly key: string;
-  /** The text of the `Published`. Without one, the readers of the key get a reset. */
-  readonly text: string | undefined;
+  /** The text of `{ value }`. With an empty one, the readers of the key get a reset. */
+  readonly text: string;
 }
 
 const ENCODING = { lengthMax: ITEM_LENGTH_MAX };
@@ -40,7 +40,8 @@ export function channelOf(topic: NamedTopic, key: string): string {
 export function itemOf(topic: NamedTopic, key: string, value: unknown): TopicItem {
   checkKey(key);
   try {
-    const text = textOfValue({ kind: "value", value } satisfies Published<unknown>, ENCODING)!;
+    // The value is a field, because the outermost object of a text may be a message of any class.
+    const text = textOfValue({ value }, ENCODING)!;
     if (text.length > ITEM_LENGTH_MAX) throw new ValueTooLongError(text.length, ITEM_LENGTH_MAX);
     return { topic, key, text };
   } catch (error) {

@@ -47,6 +47,8 @@ export class Wire {
   /** Sends bytes; resolves when the reader is not too far behind. */
   async write(bytes: Uint8Array): Promise<void> {
     if (this.#hasEnded || this.#isReset) throw new Error("Cannot write: the connection is closed");
+    // The microtasks of a process outlast its crash, but must not reach the network.
+    if (this.from.isOver) return;
     // Copy the bytes, because the caller may reuse them once the write resolves.
     this.send(bytes.slice());
     if (this.#unreadBytes <= UNREAD_BYTES_MAX) return;
