@@ -5,6 +5,7 @@ import { runWithMeta } from "../../src/actor/meta.ts";
 import { test } from "../support/pure.ts";
 import { as, tenant } from "../support/tenants.ts";
 import { serve } from "./stage.ts";
+import "../support/dirty_buffers.ts";
 
 class Echo extends MethodActor {
   tenant(): string {

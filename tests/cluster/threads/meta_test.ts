@@ -4,6 +4,7 @@ import { ask } from "../../../mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { as } from "../../support/tenants.ts";
 import { EchoProtocol, TenantEchoes } from "./tenant_echoes.ts";
+import "../../support/dirty_buffers.ts";
 
 needs("read");
 

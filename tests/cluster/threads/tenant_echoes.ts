@@ -4,6 +4,7 @@ import { type ThreadModule, threadModule } from "../../../cluster/threads/mod.ts
 import { type MessagesOf, MethodActor } from "../../../mod.ts";
 import { type Protocol, protocol } from "../../../remote/mod.ts";
 import { tenant } from "../../support/tenants.ts";
+import "../../support/dirty_buffers.ts";
 
 class Echo extends MethodActor {
   tenant(): string {
