@@ -57,7 +57,7 @@ class Listener extends MethodActor {
   }
   override async stopped(): Promise<void> {
     const cutOff = Promise.withResolvers<void>();
-    const timer = setTimeout(cutOff.resolve, 4_000); // this hook is abandoned after 5 s
+    const timer = setTimeout(cutOff.resolve, 2_000); // this hook is abandoned after 5 s
     await Promise.race([this.#server?.shutdown(), cutOff.promise]);
     clearTimeout(timer);
   }

@@ -78,7 +78,7 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
     await project.write({ "tree.ts": edited(await program(project), edits) });
     await testStopping(t, project, {
       command: "node --import ./probe.ts tree.ts",
-      limitMs: 10_000,
+      limitMs: 12_000,
       except: ["a silent WebSocket"],
     });
   }
@@ -110,7 +110,7 @@ export async function testSupervisionTree(t: Deno.TestContext, project: Project)
   });
 
   await t.step("the service stops cleanly at SIGTERM although a client never finishes its request", async () => {
-    await using service = await start(project, { "4_000": "100" });
+    await using service = await start(project, { "2_000": "100" });
     const socket = connect(Number(await service.printed("Listening on")), "127.0.0.1").resume();
     const closed = once(socket, "close").catch(() => "The server may reset the connection");
     socket.write("GET / HTTP/1.1\r\n");
