@@ -19,6 +19,13 @@ import type { AnyMessage } from "./message.ts";
  *
  * The first two skip a worker that is known to be unable to answer, while another can.
  *
+ * With `"least-busy"`, some workers look idle while they can answer, and so get most messages: a pool that routes by
+ * key or comes from `client.pool`, and an address from `entities.at`. In place of such an address, give the pool an
+ * ordinary actor that forwards each ask with a `LateReply`.
+ *
+ * If a pool is a worker of another pool, and both route by key, give them different routing keys. Otherwise the inner
+ * pool may send everything to one worker.
+ *
  * @typeParam M The messages that can be sent.
  */
 export type Routing<M extends AnyMessage> = "round-robin" | "least-busy" | { readonly key: (msg: M) => string };

@@ -15,6 +15,14 @@
  * An item whose callback throws does not become a dead letter. Only the error is reported, so catch it in `item`
  * if you need the item.
  *
+ * A stop or a restart does not wait until the cancellation has reached the stream's source, so the new instance may
+ * find that source locked, or lose its new subscription. Add a `backoff` to the restart strategy if the source's
+ * `cancel` waits for I/O, or if the stream passes through more than about three `pipeThrough` calls.
+ *
+ * A listener from `Deno.listen` keeps accepting connections after an error that a client has caused, such as
+ * `ConnectionReset`. Any other source ends at its first error. So pass the listener directly to `addStream`, without
+ * wrapping it in `ReadableStream.from` or a generator.
+ *
  * @typeParam T The type of the items.
  *
  * @example

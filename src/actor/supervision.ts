@@ -68,6 +68,12 @@ export interface RestartOptions {
  * of the one that failed are counted. The policy is an option of the parent. A child that stops does not affect its
  * siblings.
  *
+ * In two cases, a child can start while an earlier sibling is not running:
+ *
+ * - The earlier sibling uses up its restarts before it has started. To keep the later child from starting, give the
+ *   earlier one `atLimit: "escalate"`. That does not help if the parent has the strategy `resume`, or is busy.
+ * - The child is spawned during the group restart, and so is not part of it.
+ *
  * @example
  * ```ts
  * import { ActorSystem, type ChildrenPolicy, type ContextOf, MethodActor, SupervisorStrategy } from "@cinema/cinema";
