@@ -4,7 +4,19 @@
  *
  * Each second, a node asks a voter on every node. If a quorum has not answered for 7 s, the node exits. With
  * {@linkcode QUORUM_TUNING}, the others wait at least 10 s before they declare it down. This rests on timing, and is no
- * lock. The manual's reference of actors by key lists the conditions under "A quorum".
+ * lock. It holds under these conditions:
+ *
+ * - Pass `QUORUM_TUNING` as the `tuning` of every node. It sets `portClosedMs: Infinity`, so the keys of a node that
+ *   was killed are unavailable for 10 s or more.
+ * - Check the quorum before each side effect, by calling the function that `keepQuorum` returns. When a paused process
+ *   resumes, a handler can run before the process notices that it has lost the quorum.
+ * - Add a quorum to a running cluster in two deployments. First deploy `QUORUM_TUNING` and `startVoter`, and then
+ *   deploy `keepQuorum`. If you deploy them together, the first new node finds no other voters, and never becomes
+ *   ready.
+ * - Expect each node to take 8 s longer to start. A new node cannot know whether other nodes are still running behind a
+ *   partition. `keepQuorum` waits 8 s, so that any such nodes have exited.
+ * - Do not overload the connections. A node checks its quorum with asks, which cannot be sent while `maxAsks` other
+ *   asks are unanswered. After 7 s of that, the node exits.
  *
  * @module
  */

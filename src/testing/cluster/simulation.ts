@@ -19,6 +19,8 @@ export interface SimulationOptions {
   /**
    * The seed of all random choices.
    *
+   * If you give the nodes a cluster key (the option `key`), two runs can differ even with the same seed.
+   *
    * @default {1}
    */
   readonly seed?: number;

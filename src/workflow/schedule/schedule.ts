@@ -67,6 +67,10 @@ export interface ScheduleRules {
    * new runs are skipped until they have ended; with `"replace"`, a new run replaces all that wait. At most 1,000 runs
    * wait, and further ones are skipped.
    *
+   * A schedule tracks only the runs that it starts itself. So a `rerun()` or `fork()` of a scheduled run can overlap
+   * the next run; to prevent that, host the kind with `queue: { limit: 1 }`. A schedule that you delete and set again
+   * does not track its earlier runs either.
+   *
    * @default {"skip"}
    */
   readonly busy?: "skip" | "wait" | "replace" | "allow" | undefined;
