@@ -33,11 +33,7 @@ export function call(
   }
   refuseText("timeout", timeout);
   if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for /${target}: timeout must be > 0`);
-  const fields = {
-    text: encodeValue(input, "the input"),
-    timeout: timeout === Infinity ? undefined : timeout,
-    isReversible: irreversible === false || undefined,
-  };
+  const fields = { text: encodeValue(input, "the input"), timeout: timeout === Infinity ? undefined : timeout };
   return issue(sink, "call", kind, key, fields, { ...SENT_BY_JOURNAL, undo: undo as StepBody["undo"], irreversible });
 }
 
@@ -62,16 +58,12 @@ function issue(
   verb: OutgoingCommand["kind"],
   kind: Kind,
   key: string,
-  { text, timeout, toWorkflow, isReversible }: Pick<
-    OutgoingCommand,
-    "text" | "timeout" | "toWorkflow" | "isReversible"
-  >,
+  { text, timeout, toWorkflow }: Pick<OutgoingCommand, "text" | "timeout" | "toWorkflow">,
   body: StepBody = SENT_BY_JOURNAL,
 ): Promise<never> {
   const make = (name: string): OutgoingCommand => {
     const noUndo = body.undo === undefined || undefined;
-    const to = { kind: kind.name, key };
-    return { kind: verb, name, id: randomUuid(), noUndo, to, text, timeout, toWorkflow, isReversible };
+    return { kind: verb, name, id: randomUuid(), noUndo, to: { kind: kind.name, key }, text, timeout, toWorkflow };
   };
   return sink.issue(verb, `${verb} ${targetOf(verb, kind, key)}`, make, body);
 }

@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { CallsInDoubt } from "./irreversible.ts";
 import type { StoredRejection } from "./refusal.ts";
 
 /**
@@ -36,8 +37,8 @@ export interface AttemptRecord {
   readonly ambiguity?: string | undefined;
   /** Whether an operator has confirmed that each attempt repeats all its calls, which rules out an `ambiguity`. */
   readonly repeatsCalls?: true | undefined;
-  /** The kinds of children for which this undo is held; see `steps/unmarked_calls.ts`. */
-  readonly doubts?: readonly string[] | undefined;
+  /** The calls for which this undo is held or left out; see `steps/unmarked_calls.ts`. */
+  readonly doubts?: CallsInDoubt | undefined;
   /** The number of attempts that an operator has allowed an irreversible step, even if that exceeds its `tries`. */
   readonly grantedTries?: number | undefined;
   /** How often each read of a durable actor was repeated with a new idempotency key. */

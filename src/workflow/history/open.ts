@@ -26,8 +26,6 @@ export interface OpenCommand extends Selector {
   /** Marks a call whose child was cancelled, and whose end the code awaits. */
   isWithdrawn?: true | undefined;
   isIrreversible?: true | undefined;
-  /** Marks a call with `irreversible: false` or an undo. */
-  readonly isReversible?: true | undefined;
 }
 
 /** Whether a command's position in the list is irrelevant, as it is for all but `sleep` and `receive`. */

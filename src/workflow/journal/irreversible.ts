@@ -19,10 +19,10 @@ export function refuseIrreversibleSteps(turn: JournalTurn): void {
   turn.persist({ type: "settled", outcomes: pending.map(({ name }) => ({ name, ...NOT_BEGUN })), now: turn.now });
 }
 
-/** Stores the outcomes of irreversible steps among the entries that `again` discards, because the mark outlives it. */
+/** Stores the outcomes with an irreversible effect among the entries that `again` discards, as their marks stay. */
 export function settleIrreversibleSteps(turn: JournalTurn, entries: readonly Entry[]): void {
   const outcomes = entries
     .flatMap((entry) => "settled" in entry ? entry.settled : [])
-    .filter(({ name }) => findOpen(turn.history.open, name)?.isIrreversible);
+    .filter(({ name, hasLastingEffect }) => hasLastingEffect || findOpen(turn.history.open, name)?.isIrreversible);
   if (outcomes.length > 0) turn.persist({ type: "settled", outcomes, now: turn.now });
 }

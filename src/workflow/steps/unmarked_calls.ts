@@ -1,86 +1,108 @@
 /**
  * A call is _unmarked_ if it has neither the option `irreversible` nor an undo. If its child runs an irreversible step,
  * only the author knows whether that is a shipment, which should keep the earlier steps, or a mail, which should not.
- * So an undo that `irreversible: true` would have prevented is held. The operator decides once for each kind of child,
- * and the decision lasts for the run.
+ * So an undo that `irreversible: true` would have prevented is held. One decision of the operator settles all calls of
+ * that kind of child that have been made so far.
  * @module
  */
 
 import type { Warning } from "../api/warning.ts";
-import type { Step } from "../code/pending.ts";
+import { isReversible, type Step } from "../code/pending.ts";
 import type { Settlement } from "../history/commands.ts";
-import { type ChildDecisions, keptSteps } from "../history/irreversible.ts";
+import { type CallsInDoubt, type ChildDecision, hasTakenEffect, keptSteps } from "../history/irreversible.ts";
 
-/** Only the first calls of each kind of child are checked for advice, because each check reads all steps. */
-const ADVISED_CALLS_MAX = 20;
+/** Only the first calls of a history are checked for advice, because each check reads all steps. */
+const ADVISED_CALLS_MAX = 50;
 
-/** Whether the current code leaves open what an irreversible effect of this call's child means. */
-function isUnmarked({ command, policy, undo }: Step): boolean {
-  return !command.isIrreversible && policy.irreversible !== false && undo === undefined;
+/** What the calls say about one undo. Unless it `isKept`, it is held. */
+export interface UndoVerdict {
+  readonly doubts: CallsInDoubt;
+  readonly isKept: boolean;
 }
 
-/** The unmarked calls of one history whose children have had an irreversible effect. */
+interface LastingCall {
+  readonly child: string;
+  readonly order: number;
+  /** Whether a deployment has added `irreversible: true` when the workflow was already ending. */
+  readonly isMarkedLate: boolean;
+}
+
+/** The names of the steps that the calls of one kind of child keep, and of those that they put in doubt. */
+type Contradicted = Readonly<Record<"keep" | "open", ReadonlySet<string>>>;
+
+/** The calls of one history whose outcome is stored with `hasLastingEffect`. */
 export class UnmarkedCalls {
-  readonly #decisions: Map<string, ChildDecisions[string]>;
-  /** The names of the calls, by the kind of their child. */
-  readonly #calls: Map<string, Set<string>> = new Map();
-  /** Caches the steps whose undo those calls contradict, by the kind of their child. */
-  readonly #contradicted: Map<string, ReadonlySet<string>> = new Map();
+  readonly #decisions: ChildDecision[];
+  readonly #calls: Map<string, LastingCall> = new Map();
+  /** A cache by the kind of child, with a key for each kind that has such calls. */
+  readonly #contradicted: Map<string, Contradicted | undefined> = new Map();
   #steps: ReadonlyMap<string, Step> = new Map();
 
-  constructor(decisions: ChildDecisions = {}) {
-    this.#decisions = new Map(Object.entries(decisions));
+  constructor(decisions: readonly ChildDecision[] = []) {
+    this.#decisions = [...decisions];
   }
 
-  /** Adds the call with this outcome if it is unmarked. Returns the kind of its child if the call may need advice. */
-  add({ name }: Settlement, steps: ReadonlyMap<string, Step>): string | undefined {
-    const call = steps.get(name);
-    if (call?.command.kind !== "call" || !isUnmarked(call)) return undefined;
+  /** Adds the call with this outcome, and returns the kind of its child if the call may need advice. */
+  add(outcome: Settlement, steps: ReadonlyMap<string, Step>): string | undefined {
+    const call = steps.get(outcome.name);
+    if (call?.command.kind !== "call" || isReversible(call)) return undefined;
     const child = call.command.to.kind;
+    const { irreversible } = call.policy;
+    const isMarkedLate = irreversible === true && hasTakenEffect(outcome);
     this.#steps = steps;
-    const calls = this.#calls.get(child) ?? new Set();
-    this.#calls.set(child, calls.add(name));
-    this.#contradicted.delete(child);
-    return calls.size <= ADVISED_CALLS_MAX ? child : undefined;
+    this.#calls.set(outcome.name, { child, order: call.order, isMarkedLate });
+    this.#contradicted.set(child, undefined);
+    return irreversible === undefined && this.#calls.size <= ADVISED_CALLS_MAX ? child : undefined;
   }
 
-  /** Discards the calls before a replay, whose code may mark them. */
-  forgetCalls(): void {
-    this.#calls.clear();
-    this.#contradicted.clear();
-    this.#steps = new Map();
+  /** The names of the steps whose undo would be held for this kind of child. */
+  heldBy(child: string): ReadonlySet<string> {
+    return this.#contradictedBy(child).open;
   }
 
-  /** The names of the steps that would be kept if the calls of this kind of child were irreversible. */
-  contradictedBy(child: string): ReadonlySet<string> {
-    let names = this.#contradicted.get(child);
-    if (names === undefined) {
-      const calls = this.#calls.get(child)!;
-      names = keptSteps(this.#steps.values().map(({ command }) => command).toArray(), ({ name }) => calls.has(name));
-      this.#contradicted.set(child, names);
-    }
-    return names;
-  }
-
-  /** Returns `"keep"` if the step must not be undone, or the kinds of children that await a decision, if any. */
-  doubtsAbout(step: string): "keep" | string[] | undefined {
-    const children = this.#calls.keys().filter((child) => this.contradictedBy(child).has(step)).toArray();
-    if (children.some((child) => this.#decisions.get(child) === "keep")) return "keep";
-    const undecided = children.filter((child) => !this.#decisions.has(child));
-    return undecided.length > 0 ? undecided : undefined;
+  /** Returns undefined if the step can be undone. */
+  verdictOn(step: string): UndoVerdict | undefined {
+    const childrenThat = (state: keyof Contradicted) =>
+      [...this.#contradicted.keys()].filter((child) => this.#contradictedBy(child)[state].has(step));
+    const keeping = childrenThat("keep");
+    if (keeping.length > 0) return { doubts: { children: keeping, before: 0 }, isKept: true };
+    const children = childrenThat("open");
+    return children.length === 0 ? undefined : { doubts: { children, before: this.#steps.size }, isKept: false };
   }
 
   /** Applies an operator's `skip()` to this run. The history stores the decision with the skip. */
-  keep(children: readonly string[]): void {
-    for (const child of children) this.#decisions.set(child, "keep");
+  keep({ children, before }: CallsInDoubt): void {
+    for (const child of children) {
+      this.#decisions.push({ child, before, keeps: true });
+      this.#contradicted.set(child, undefined);
+    }
+  }
+
+  #contradictedBy(child: string): Contradicted {
+    const cached = this.#contradicted.get(child);
+    if (cached !== undefined) return cached;
+    const commands = this.#steps.values().map(({ command }) => command).toArray();
+    const stepsBefore = (state: keyof Contradicted) =>
+      keptSteps(commands, ({ name }) => {
+        const call = this.#calls.get(name);
+        return call?.child === child && this.#stateOf(call) === state;
+      });
+    const contradicted = { keep: stepsBefore("keep"), open: stepsBefore("open") };
+    this.#contradicted.set(child, contradicted);
+    return contradicted;
+  }
+
+  #stateOf({ child, order, isMarkedLate }: LastingCall): "keep" | "undo" | "open" {
+    const decision = this.#decisions.find((one) => one.child === child && order < one.before);
+    if (decision !== undefined) return decision.keeps ? "keep" : "undo";
+    return isMarkedLate ? "keep" : "open";
   }
 }
 
 /** The advice for an unmarked call that may come to hold an undo. */
 export function unmarkedCallWarning(child: string): Warning {
-  const text =
-    `Its child "${child}" has run an irreversible step, so a cancellation or a failure would hold the undos ` +
-    "of the earlier steps for an operator. Give the call `irreversible: true` to keep those steps, or " +
+  const text = `Its child "${child}" has run an irreversible step, so a cancellation or a failure would hold the ` +
+    "undos of the earlier steps for an operator. Give the call `irreversible: true` to keep those steps, or " +
     "`irreversible: false` to undo them";
   return { text, topic: `unmarked call of ${child}`, isAdvice: true };
 }

@@ -42,7 +42,7 @@ class Shop {
   }
 
   /** Starts a new process with this code, and stops the previous one. */
-  async deploy(order: Order): Promise<void> {
+  async deploy(order: Order, version = "0"): Promise<void> {
     await this[Symbol.asyncDispose]();
     this.#system = new ActorSystem({ clock: this.clock, onUnobservedFailure: () => {} });
     this.entities = await Entities.open(this.#system, { store: this.#store });
@@ -53,7 +53,8 @@ class Shop {
         if (fails) reject();
       });
     }
-    this.entities.host(Jobs, (_, ctx) => order(this, ctx));
+    const code: Code = (_, ctx) => order(this, ctx);
+    this.entities.host(Jobs, code, { version, older: version === "0" ? {} : { "0": code } });
   }
 
   async #collectWarnings(): Promise<void> {
@@ -66,7 +67,7 @@ class Shop {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.entities?.close();
+    await Promise.all([this.entities?.close({ timeout: 0 }), this.clock.settle()]);
     await this.#system?.shutdown();
   }
 }
@@ -177,14 +178,122 @@ test("the option irreversible or an undo of the call decides without an operator
   }
 });
 
-test("deploying irreversible: false ends the hold, and deploying true never refunds", () =>
+test("deploying the option irreversible ends the hold as the code now says", async () => {
+  for (const irreversible of [true, false]) {
+    await play(failing(), async (shop) => {
+      await shop.outcome();
+      await shop.deploy(failing({ irreversible }));
+      assertEquals(await shop.outcome(), irreversible ? KEPT : { kind: "undone", refunds: ["card", "voucher"] });
+      if (irreversible) await assertRejects(() => shop.order.rerun(), Rejection, "were kept");
+    });
+  }
+});
+
+test("after irreversible: false is deployed, a skip() of the failing undo keeps no earlier step", () => {
+  const order = (irreversible?: false): Order => async (shop, ctx) => {
+    await shop.charge(ctx);
+    await ctx.step("reserve", () => {}, { undo: reject });
+    await ctx.call(Mails, "a", false, { irreversible });
+    reject();
+  };
+  return play(order(), async (shop) => {
+    await shop.outcome();
+    await shop.deploy(order(false));
+    await shop.outcome();
+    await shop.order.skip("reserve", undefined, { isUndo: true });
+    assertEquals(await shop.outcome(), { kind: "undone", refunds: ["card"] });
+    assertEquals((await statuses(shop.order))[1], "reserve: undone");
+  });
+});
+
+test("a retry() that only moves the workflow to another version decides nothing", () =>
   play(failing(), async (shop) => {
     await shop.outcome();
-    await shop.deploy(failing({ irreversible: true }));
+    await shop.deploy(failing(), "2");
+    await shop.order.retry({ version: "2" });
     assertEquals(await shop.outcome(), HELD);
-    await shop.deploy(failing({ irreversible: false }));
-    assertEquals(await shop.outcome(), { kind: "undone", refunds: ["card", "voucher"] });
   }));
+
+test("a step that was given up is undone, although a later call has shipped", () =>
+  play(async (shop, ctx) => {
+    const charge = () => delay(shop.clock, 2 * SECOND).then(() => Promise.reject(new Error("504")));
+    await Promise.all([
+      ctx.step("charge", charge, { tries: 1, undo: () => void shop.refunds.push("card") }),
+      ctx.call(Parcels, "a", false),
+    ]);
+  }, async (shop) => assertEquals(await shop.outcome(), { kind: "undone", refunds: ["card"] })));
+
+test("a decision does not cover the calls that come after it, or after again()", async () => {
+  for (const startsAgain of [false, true]) {
+    await play(async (shop, ctx) => {
+      const isLate = await ctx.step("is late", () => shop.clock.now() > 0);
+      if (!isLate) {
+        await ctx.race([
+          () => shop.charge(ctx, "express").then(() => ctx.call(Parcels, "first", false)),
+          () => ctx.sleep(SECOND / 2),
+        ]);
+        if (startsAgain) return ctx.again(undefined);
+      }
+      await shop.charge(ctx);
+      await ctx.call(Parcels, "second", false);
+      reject();
+    }, async (shop) => {
+      await shop.outcome();
+      await shop.order.retry();
+      assertEquals(await shop.outcome(), { kind: "held", refunds: ["express"] });
+    });
+  }
+});
+
+test("the skip() of a loser's undo still keeps the earlier steps after a restart", () => {
+  const order: Order = async (shop, ctx) => {
+    await shop.charge(ctx);
+    await ctx.race([
+      () => shop.charge(ctx, "express").then(() => ctx.call(Parcels, "a", false)),
+      () => ctx.sleep(SECOND / 2),
+    ]);
+    await ctx.receive("note");
+  };
+  return play(order, async (shop) => {
+    await shop.outcome();
+    await shop.order.skip((await shop.order.status()).step!);
+    await shop.deploy(order);
+    await shop.order.cancel();
+    assertEquals(await shop.outcome(), KEPT);
+  });
+});
+
+test("an irreversible call holds the refund if its child fails after an unmarked grandchild, and advises that", () =>
+  play(async (shop, ctx) => {
+    if (ctx.key === "middle") return ctx.call(Parcels, "a", false).then(reject);
+    await shop.charge(ctx);
+    await ctx.call(Jobs, "middle", undefined, { irreversible: true });
+  }, async (shop) => {
+    assertEquals(await shop.outcome(), HELD);
+    assertEquals(shop.warnings.map((text) => text.split(" has run")[0]), ['Its child "parcel"']);
+  }));
+
+test("rerun() refuses a caller whose child has kept its steps", () =>
+  play((shop, ctx) => ctx.key === "a" ? ctx.call(Jobs, "middle", undefined) : failing()(shop, ctx), async (shop) => {
+    await shop.outcome();
+    await shop.entities.at(Jobs, "middle").skip("charge card", undefined, { isUndo: true });
+    assertEquals(await shop.outcome(), KEPT);
+    await assertRejects(() => shop.order.rerun(), Rejection, "were kept");
+  }));
+
+test("irreversible: false also counts if it is deployed while the grandchild runs", () => {
+  const order = (irreversible?: false): Order => async (shop, ctx) => {
+    if (ctx.key === "middle") return ctx.call(Mails, "a", false, { irreversible });
+    await shop.charge(ctx);
+    await ctx.call(Jobs, "middle", undefined);
+    reject();
+  };
+  return play(order(), async (shop) => {
+    await shop.clock.advance(SECOND / 2);
+    await shop.deploy(order(false));
+    assertEquals(await shop.outcome(), { kind: "undone", refunds: ["card"] });
+  });
+});
 
 test("code that no longer reaches an unmarked call does not refund", () =>
   play(async (shop, ctx) => {
