@@ -50,8 +50,7 @@ const RULES: Readonly<Record<Verb, Rule>> = {
     isUnderWay(state) && { ...state, phase: "undone", isPaused: false, hasNextRun: false, reason: id },
   rerun(program, state) {
     if (state.phase !== "undone") return false;
-    const isCutShort = state.reason !== undefined && state.begun - 1 === program.irreversibleStage;
-    return isMarked(program, state) && !isCutShort ? "rejected" : runAnew(program, state);
+    return isMarked(program, state) ? "rejected" : runAnew(program, state);
   },
   fork(program, state, move) {
     const { stage } = move;
