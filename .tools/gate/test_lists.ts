@@ -106,6 +106,7 @@ export const HEAVY: readonly string[] = [
   "tests/sim/process_faults_",
   "tests/sim/scenarios_",
   "tests/sim/stops",
+  "tests/sim/topics/",
   "tests/sim/tenant_traffic_",
   "tests/src/durable/actor/messages/late_tells_",
   "tests/src/durable/actor/upgrade/deployments_",

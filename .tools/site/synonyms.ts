@@ -265,8 +265,8 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "state-machine-become": "FSM, gen_statem, behavior switching, unbecome",
     "scatter-gather": "aggregator",
   },
-  "recipes/publish_and_subscribe": {
-    "publish-and-subscribe-pubsub": "topic, event bus, distributed pubsub, broadcast channel",
+  "actors/topics": {
+    "topics-pubsub": "publish and subscribe, event bus, distributed pubsub, broadcast channel",
   },
   "recipes/workflows": {
     "wait-for-a-webhook": "awakeable, durable promise, async completion, task token, wait for token, waitpoint",

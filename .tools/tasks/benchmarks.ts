@@ -180,6 +180,10 @@ export const BENCHMARKS: Choices = {
       "Calls between two processes on Node.js, to a named actor and by key, beside Moleculer, in three minutes",
     commands: ["run --quiet --allow-all bench/moleculer/main.ts"],
   },
+  "topics": {
+    description: "Topics between two processes on Node.js, beside Redis pub/sub and Moleculer, in three minutes",
+    commands: ["run --quiet --allow-all bench/topics/main.ts"],
+  },
   "durable-peers": {
     description:
       "Durable actors and workflows beside plain SQL, workerd, Restate, Temporal, DBOS and job queues, in ten minutes; parts and systems can be named",

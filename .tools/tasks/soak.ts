@@ -47,6 +47,11 @@ export const SOAKS: Choices = {
       "Random programs with and without a graceful stop, in virtual time; the arguments are the number of seeds and the first one",
     commands: ["run tests/soak/stops.ts"],
   },
+  "topics": {
+    description:
+      "Topics on a simulated cluster with faults, joins and leaves; the arguments are the number of seeds and the first one",
+    commands: ["run tests/soak/topics.ts"],
+  },
   "following": {
     description:
       "Readers of actors and workflows on a simulated cluster with faults; the arguments are the number of seeds and the first one",

@@ -9,8 +9,8 @@
 import { fileURLToPath } from "node:url";
 import { NODE, Project } from "../../tests/runtimes/project.ts";
 import { type Row, table } from "../peers/table.ts";
-import { linesOf } from "../peers/lines.ts";
 import { median } from "../support/median.ts";
+import { freePorts, Side } from "../support/node_side.ts";
 import type { Contender, Load, Order, Usage } from "./orders.ts";
 
 const MOLECULER = "moleculer@0.15";
@@ -24,41 +24,13 @@ const LOADS: Readonly<Record<string, Load>> = {
 const WARMUPS = 10;
 const ROUNDS = 9;
 
-/** A running `side.ts`. */
-class Side implements AsyncDisposable {
-  readonly #child: Deno.ChildProcess;
-  readonly #input: WritableStreamDefaultWriter<Uint8Array>;
-  readonly #output: AsyncIterator<string>;
-
-  constructor({ folder, env }: Project, args: readonly string[]) {
-    // On a busy machine, V8's own threads would be late with optimized code, and add noise.
-    const options = { args: ["--single-threaded", "side.ts", ...args], cwd: folder, env };
-    this.#child = new Deno.Command("node", { ...options, stdin: "piped", stdout: "piped" }).spawn();
-    this.#input = this.#child.stdin.getWriter();
-    this.#output = linesOf(this.#child.stdout);
-  }
-
-  async obey(order: Order): Promise<Usage> {
-    await this.#input.write(new TextEncoder().encode(`${JSON.stringify(order)}\n`));
-    const { done, value } = await this.#output.next();
-    if (done) throw new Error("A process has ended early, and said why above");
-    return JSON.parse(value);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.allSettled([this.#input.close()]);
-    await this.#child.status;
-  }
-}
-
-function freePorts(): string[] {
-  using first = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  using second = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  return [`${first.addr.port}`, `${second.addr.port}`];
+interface Pair {
+  readonly caller: Side<Order, Usage>;
+  readonly owner: Side<Order, Usage>;
 }
 
 /** Returns the CPU time of both processes for one message, until that has been handled, in ns. */
-async function measure({ caller, owner }: { caller: Side; owner: Side }, load: Load): Promise<number> {
+async function measure({ caller, owner }: Pair, load: Load): Promise<number> {
   const ownerBefore = await owner.obey({ kind: "wait", handled: 0 });
   const callerBefore = await caller.obey({ kind: "wait", handled: 0 });
   const callerAfter = await caller.obey({ kind: "send", load });
@@ -74,12 +46,12 @@ await project.sh(`cp "${import.meta.dirname}"/*.ts . && npm init --yes --init-ty
   npm install --ignore-scripts ./cinema.tgz ${MOLECULER}`);
 
 await using stack = new AsyncDisposableStack();
-const pairs: { caller: Side; owner: Side }[] = [];
+const pairs: Pair[] = [];
 for (const contender of Object.keys(COLUMNS)) {
   const ports = freePorts();
-  const owner = stack.use(new Side(project, [contender, "owner", ...ports]));
+  const owner = stack.use(new Side<Order, Usage>(project, [contender, "owner", ...ports]));
   await owner.obey({ kind: "wait", handled: 0 });
-  const caller = stack.use(new Side(project, [contender, "caller", ...ports]));
+  const caller = stack.use(new Side<Order, Usage>(project, [contender, "caller", ...ports]));
   await caller.obey({ kind: "find keys" });
   pairs.push({ caller, owner });
 }

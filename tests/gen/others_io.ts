@@ -9,6 +9,7 @@ await import("../process/handover/deployment_test.ts");
 await import("../process/kill_test.ts");
 await import("../process/workflow_kill_test.ts");
 await import("../security/downgrade_test.ts");
+await import("../src/topics/hot_reload_test.ts");
 await import("../tidy/ci_test.ts");
 await import("../tidy/figures_test.ts");
 await import("../tidy/tidy_test.ts");

@@ -23,6 +23,7 @@ await import("../src/web/sleeping_device_test.ts");
 await import("../src/web/subscribe_test.ts");
 await import("../src/web/tab_reporter_test.ts");
 await import("../src/web/token_test.ts");
+await import("../src/web/topics_test.ts");
 await import("../src/web/tunnel_test.ts");
 await import("../src/web/uplink_test.ts");
 await import("../src/web/workflow_status_test.ts");

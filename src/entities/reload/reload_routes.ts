@@ -99,6 +99,7 @@ export class ReloadRoutes implements CoreRoutes, OperationRoutes, Mailboxes {
   }
 
   successorOf(core: object): Promise<void> | undefined {
+    if (this.#isReleased) return undefined;
     if (core !== this.core) return Promise.resolve();
     // A topic has no kind that must be hosted first.
     return this.isBetween ? this.#openStore.delayOf("") : undefined;

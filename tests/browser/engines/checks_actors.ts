@@ -42,6 +42,23 @@ export const ACTOR_CHECKS: readonly EngineCheck[] = [
     },
   },
   {
+    name: "actors: a topic works within a page",
+    async run(browser) {
+      const page = await bundle(`
+        import { Entities, topic } from "@cinema/cinema/keyed";
+        const Chat = topic("chat");
+        const entities = await Entities.open();
+        const stream = entities.subscribe(Chat, "lobby");
+        entities.publish(Chat, "lobby", "Hello");
+        await entities.close();
+        await stream.pipeTo(new WritableStream({ write: (item) => console.log(item.value ?? item.kind) }));
+      `);
+      using site = serve((request) => respond(request, { page }));
+      await browser.goto(`${site.origin}/page`);
+      await browser.reaches("printed", ["reset", "Hello"]);
+    },
+  },
+  {
     name: "actors: a supervision tree starts in order, escalates and becomes idle",
     async run(browser) {
       const start = ["/app/db", "/app/view"];

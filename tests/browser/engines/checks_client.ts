@@ -76,6 +76,10 @@ export const CLIENT_CHECKS: readonly EngineCheck[] = [
     assertEquals(await browser.evaluate(inWorker), CALL_RESULTS);
   }),
 
+  onEachTransport("a page reads a topic", async ({ browser }) => {
+    assertEquals(await browser.evaluate("trials.readTopic()"), ["reset", "line 1", "line 2"]);
+  }),
+
   onEachTransport("for await, Array.fromAsync and a store get every item", async ({ browser, site }) => {
     await join(browser);
     const room = ask(site.bob.at("room", "lobby"));

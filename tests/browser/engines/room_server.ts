@@ -5,7 +5,7 @@
  */
 
 import { Rejection } from "@cinema/cinema";
-import { type DurableContextOf, DurableMethodActor, Entities, entity, workflow } from "@cinema/cinema/durable";
+import { type DurableContextOf, DurableMethodActor, Entities, entity, topic, workflow } from "@cinema/cinema/durable";
 import { gateway } from "@cinema/cinema/web";
 import { z } from "zod";
 import { respond, type Scripts } from "./site.ts";
@@ -15,6 +15,8 @@ const [port, folder, acceptsSockets] = Deno.args;
 
 /** The calls of `hold` wait for this, until a request to `/release`. */
 const released = Promise.withResolvers<void>();
+
+const Lines = topic<string>("lines");
 
 class Log {
   count = 0;
@@ -27,6 +29,7 @@ class Room extends DurableMethodActor<Log> {
   say({ text }: { text: string }, ctx: DurableContextOf<Room>): void {
     this.persist({ type: "said", text });
     ctx.publish(text);
+    ctx.publish(Lines, "all", text);
   }
   count(): number {
     return this.state.count;
@@ -80,6 +83,7 @@ const api = gateway(entities, {
       presence: ({ id }) => ({ name: id, isTyping: false }),
       setPresence: accept(z.boolean(), (isTyping, { id }) => ({ name: id, isTyping })),
     }),
+    lines: expose(Lines, { allow: () => true, subscribe: true }),
     answer: expose(Answers, { allow: () => true, start: accept(z.string()), output: true }),
     // The fragments of the manual use these two names.
     game: expose(Rooms, { allow: () => true, live: { scores: accept() } }),

@@ -385,7 +385,7 @@ async function checkSearches(t: Deno.TestContext, browser: Browser, site: string
       "cron": "schedules",
       "retry policies": "retry-policy",
       "rate limit": "queue",
-      "pubsub": "publish_and_subscribe",
+      "pubsub": "topics",
       "dead letter queue": "background_jobs",
       "query workflow": "query-a-workflow",
       "awakeable": "wait-for-a-webhook",

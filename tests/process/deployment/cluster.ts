@@ -62,15 +62,19 @@ export class ProcessCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Starts a member, with the library of a released `commit` or else of this checkout, and waits until it is ready. */
-  async start(name: string, commit?: string): Promise<Member> {
+  /**
+   * Starts a member, with the library of a released `commit` or else of this checkout, and waits until it is ready.
+   * `otherProgram` is the file URL of a program to run instead of the cluster's.
+   */
+  async start(name: string, commit?: string, otherProgram?: string): Promise<Member> {
     const importMap = await this.#importMaps.getOrInsertComputed(commit, () => this.#writeImportMap(commit));
     const setup: MemberSetup = { name, url: this.#url, seeds: [...this.members].map(({ addr }) => addr) };
     const flags = this.#node === undefined
       ? ["--quiet", "--allow-all", "--no-config", `--import-map=${importMap}`]
       : ["--no-warnings", `--import=${import.meta.resolve("./node_imports.ts")}`];
     const surroundings = { cwd: this.#folder, env: { IMPORT_MAP: importMap }, node: this.#node };
-    const program = this.#stack.use(new Program(...flags, this.#program, JSON.stringify(setup), surroundings));
+    const path = otherProgram === undefined ? this.#program : fileURLToPath(otherProgram);
+    const program = this.#stack.use(new Program(...flags, path, JSON.stringify(setup), surroundings));
     const ready = await program.until("ready at ").catch(async (cause) => {
       throw new Error(`${name} has not started:\n${(await program.ended()).stderr}`, { cause });
     });

@@ -20,6 +20,7 @@ const READING: Readonly<Record<string, readonly string[]>> = {
     "list",
     "locate",
     "projections",
+    "publish",
     "queue",
     "running",
     "schedule",

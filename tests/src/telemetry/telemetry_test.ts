@@ -247,6 +247,10 @@ Deno.test("metrics have units and at most 100 distinct class labels", async () =
     "cinema.remote.io": "By",
     "cinema.remote.connections": "{connection}",
     "cinema.remote.streams": "{stream}",
+    "cinema.topic.readers": "{reader}",
+    "cinema.topic.published": "{item}",
+    "cinema.topic.delivered": "{item}",
+    "cinema.topic.resets": "{reset}",
     "cinema.durable.commit.duration": "s",
     "cinema.durable.commit.size": "{turn}",
     "cinema.durable.recovery.duration": "s",
@@ -362,7 +366,7 @@ Deno.test("startTelemetry() applies to systems created while it is on, and canno
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
   assertThrows(() => startTelemetry(), CinemaError, "already running");
-  assertEquals(otel.callbacks, 33);
+  assertEquals(otel.callbacks, 37);
   telemetry.stop();
   telemetry.stop();
   assertEquals(otel.callbacks, 0);

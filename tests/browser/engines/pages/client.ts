@@ -51,6 +51,17 @@ async function subscribe(): Promise<void> {
 }
 
 const trials = {
+  /** Reads a topic, to which the room publishes each line that is said. */
+  async readTopic(): Promise<string[]> {
+    const items: string[] = [];
+    for await (const item of client.at("lines", "all").subscribe()) {
+      items.push(item.kind === "value" ? item.value : item.kind);
+      if (items.length === 3) break;
+      await ask(room).say({ text: `line ${items.length}` });
+    }
+    return items;
+  },
+
   async calls(): Promise<object> {
     // The text is longer than one request of the HTTP transport, and has characters that are easily damaged.
     const text = "é😀\u2028\ud800\0".repeat(3_000);
