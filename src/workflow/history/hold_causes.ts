@@ -47,8 +47,8 @@ export function unknownEffectText(step: string, lastError: string | undefined): 
 export function unmarkedCallText(step: string, children: readonly string[]): string {
   const names = children.map((child) => `"${child}"`).join(" and ");
   return `the undo of "${step}" may contradict an irreversible step of its child ${names}. Call retry() to undo the ` +
-    "steps before that call, or skip() this undo to keep them all. To decide in the code, give the call " +
-    "`irreversible: true` or `false`";
+    "steps before that call, or skip() the held step to keep them all. To decide in the code, give each call " +
+    "on the way `irreversible: true` or `false`";
 }
 
 /** The reason for an `"identical-calls"` hold. */

@@ -1,16 +1,17 @@
 // A node that is alone runs every singleton, so without a store it must join before it hosts them.
 
-import { assertEquals, assertRejects } from "@std/assert";
-import { ActorSystem, CinemaError, MethodActor } from "../../../../mod.ts";
+import { assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { ActorSystem, ask, CinemaError, MethodActor } from "../../../../mod.ts";
 import { ClusterNode } from "../../../../cluster/mod.ts";
 import { Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { Simulation } from "../../../../src/testing/mod.ts";
 import { test } from "../../../support/pure.ts";
 import { recordLog } from "../../../support/recorded_log.ts";
 
-type Order = (node: ClusterNode, host: (always?: string[]) => void) => Promise<unknown>;
+type Order = (node: ClusterNode, host: (always?: string[]) => void, entities: Entities) => Promise<unknown>;
 
 const SEEDS = ["seed:7000"];
+const Mailers = entity<{ type: "poll" }>("mailer");
 
 /** Starts a node beside a seed that hosts nothing, and returns how many singletons have started. */
 async function startsOf(order: Order, store?: MemoryStore): Promise<number> {
@@ -30,10 +31,8 @@ async function startsOf(order: Order, store?: MemoryStore): Promise<number> {
       node,
       ...store && { store: process.reach(store) },
     });
-    await order(
-      node,
-      (always = ["mail"]) => entities.hostInMemory(entity<Mailer>("mailer"), () => new Mailer(), { always }),
-    );
+    const host = (always = ["mail"]) => entities.hostInMemory(Mailers, () => new Mailer(), { always });
+    await order(node, host, entities);
   });
   await sim.advance(20_000);
   return starts;
@@ -65,9 +64,21 @@ const ALLOWED: Record<string, Order> = {
     host();
     return node.join([node.addr]);
   },
-  "has joined, and joins again": async (node, host) => {
+  "has joined, and joins again": async (node, host, entities) => {
     await node.join(SEEDS);
-    await hostFirst(node, host);
+    await hostFirst(node, host, entities);
+  },
+  "was refused during its join, and hosts again": async (node, host) => {
+    const joined = node.join(SEEDS);
+    assertThrows(() => host());
+    await joined;
+    host();
+  },
+  "closes its entities, and then joins": async (node, host, entities) => {
+    host();
+    await ask(entities.at(Mailers, "mail")).poll();
+    await entities.close();
+    await node.join(SEEDS);
   },
 };
 
@@ -76,7 +87,7 @@ for (const [name, order] of Object.entries(ALLOWED)) {
 }
 
 test("a node may host before its join if it has a store, or no singletons", async () => {
-  const withoutSingletons: Order = (node, host) => hostFirst(node, () => host([]));
+  const withoutSingletons: Order = (node, host, entities) => hostFirst(node, () => host([]), entities);
   assertEquals(
     { withStore: await startsOf(hostFirst, new MemoryStore()), withoutSingletons: await startsOf(withoutSingletons) },
     { withStore: 1, withoutSingletons: 0 },
