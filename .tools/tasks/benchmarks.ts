@@ -177,7 +177,7 @@ export const BENCHMARKS: Choices = {
   },
   "moleculer": {
     description:
-      "Calls between two processes on Node.js, to a named actor and by key, beside Moleculer, in three minutes",
+      "Calls between two processes on Node.js, to a named actor and by key, beside Moleculer, in four minutes",
     commands: ["run --quiet --allow-all bench/moleculer/main.ts"],
   },
   "topics": {

@@ -15,8 +15,10 @@ import type { Contender, Load, Order, Usage } from "./orders.ts";
 
 const MOLECULER = "moleculer@0.15";
 const COLUMNS: Readonly<Record<Contender, string>> = { moleculer: "Moleculer", named: "named actor", keys: "by key" };
-const LOADS: Readonly<Record<string, Load>> = {
-  "ask": { verb: "ask", loops: 1, count: 1_000 },
+const LOADS: Readonly<Record<string, Load & { readonly warmups?: number }>> = {
+  "ask, after 10,000": { verb: "ask", loops: 1, count: 1_000 },
+  // The first row has made 19,000 calls.
+  "ask, after 40,000": { verb: "ask", loops: 1, count: 1_000, warmups: 21 },
   "ask, 100 at a time": { verb: "ask", loops: 100, count: 4_000 },
   "tell": { verb: "tell", loops: 1, count: 1_000 },
   "tell, 100 at a time": { verb: "tell", loops: 100, count: 4_000 },
@@ -59,7 +61,7 @@ for (const contender of Object.keys(COLUMNS)) {
 const rows: Row[] = [];
 for (const [name, load] of Object.entries(LOADS)) {
   const times = pairs.map((): number[] => []);
-  for (let round = -WARMUPS; round < ROUNDS; round++) {
+  for (let round = -(load.warmups ?? WARMUPS); round < ROUNDS; round++) {
     for (const [at, pair] of pairs.entries()) {
       const ns = await measure(pair, load);
       if (round >= 0) times[at]!.push(ns);
