@@ -11,31 +11,33 @@ import type { OpenTopicService } from "../../src/actor/spi.ts";
 import type { MemberRecord } from "../membership/member.ts";
 import type { Services } from "./services.ts";
 
-type Batch = (Message<number> & { type: "ask" } | Message & { type: "tell" }) & { readonly parts: readonly string[] };
+interface Parts {
+  readonly parts: readonly string[];
+}
+
+type Batch = Message<number> & Parts & { readonly type: "ask" } | Message & Parts & { readonly type: "tell" };
 
 /** The parts of a batch, with a NUL between them. */
-function codecOf<B extends Batch>(type: B["type"]): Codec<B> {
-  return {
-    encode: ({ parts }) => utf8Of(parts.join("\0")),
-    decode(bytes): B {
-      const parts: string[] = [];
-      for (let start = 0; start <= bytes.length;) {
-        const found = bytes.indexOf(0, start);
-        const end = found === -1 ? bytes.length : found;
-        parts.push(decodeText(bytes.subarray(start, end)));
-        start = end + 1;
-      }
-      return { type, parts } as unknown as B;
-    },
-  };
-}
+const PARTS: Codec<Parts> = {
+  encode: ({ parts }) => utf8Of(parts.join("\0")),
+  decode(bytes): Parts {
+    const parts: string[] = [];
+    for (let start = 0; start <= bytes.length;) {
+      const found = bytes.indexOf(0, start);
+      const end = found === -1 ? bytes.length : found;
+      parts.push(decodeText(bytes.subarray(start, end)));
+      start = end + 1;
+    }
+    return { parts };
+  },
+};
 
 /** Returns the function with which topics open their service on a node. */
 export function topicServiceOf(services: Services, members: () => readonly MemberRecord[]): OpenTopicService {
   return ({ receive, changed, mayAnnounceLeave }) => {
     const batches: Protocol<Batch> = protocol<Batch>({
-      ask: { name: "cinema.topic.Ask", request: codecOf("ask"), reply: json() },
-      tell: { name: "cinema.topic.Tell", request: codecOf("tell") },
+      ask: { name: "cinema.topic.Ask", request: PARTS, reply: json() },
+      tell: { name: "cinema.topic.Tell", request: PARTS },
     });
     const service = services.open<Batch>({
       name: "topics",

@@ -20,7 +20,7 @@ import { TOPIC_METRICS } from "./topic_metrics.ts";
 import type { Guard } from "./guard.ts";
 import { Labels, nameText } from "./labels.ts";
 
-/** Actor classes, or topics, with their own series. The rest share `"other"`, because every series has a cost in the backend. */
+/** Actor classes, or topics, with their own series. The rest share `"other"`, because every series has a cost. */
 const CLASSES_MAX = 100;
 
 /** Histogram buckets from 0.1 ms (a busy mailbox) to 10 s (by which asks have timed out). */

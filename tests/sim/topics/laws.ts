@@ -12,7 +12,7 @@
 
 import type { Clock } from "@cinema/cinema";
 import type { ClusterNode } from "@cinema/cinema/cluster";
-import { type Entities, type Published, topic } from "@cinema/cinema/keyed";
+import { type Entities, type Published, type Topic, topic } from "@cinema/cinema/keyed";
 
 /** The `n`th item that the run `by` has published to a key. */
 export interface Item {
@@ -21,7 +21,7 @@ export interface Item {
   readonly padding: string;
 }
 
-export const Items = topic<Item>("items");
+export const Items: Topic<Item> = topic<Item>("items");
 
 /** One life of a process. */
 export interface Run {
@@ -119,7 +119,9 @@ export class Reader {
   #check({ by, n }: Item): void {
     const highest = this.#highest.get(by) ?? 0;
     if (this.#resetTicks.length === 0) this.violate("order", "began without a reset");
-    if (this.#heard.has(by) ? n !== highest + 1 : n <= highest) this.violate("order", `got ${by}#${n} after #${highest}`);
+    if (this.#heard.has(by) ? n !== highest + 1 : n <= highest) {
+      this.violate("order", `got ${by}#${n} after #${highest}`);
+    }
     this.#heard.add(by);
     this.#highest.set(by, n);
     this.#received.add(`${by}#${n}`);

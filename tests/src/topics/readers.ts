@@ -2,11 +2,11 @@
 
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
-import { Entities, MemoryStore, type Published, topic } from "@cinema/cinema/durable";
+import { Entities, MemoryStore, type Published, type Topic, topic } from "@cinema/cinema/durable";
 import { Simulation } from "@cinema/cinema/testing";
 import { recordLog } from "../../support/recorded_log.ts";
 
-export const Items = topic<number | string>("items");
+export const Items: Topic<number | string> = topic<number | string>("items");
 
 /** Collects the values of a stream, with `"reset"` for a reset, and then `"end"` or the error. */
 export function collect(stream: ReadableStream<Published<unknown>>): unknown[] {
@@ -27,7 +27,7 @@ export class Cluster implements Disposable {
   readonly store: MemoryStore | undefined;
   readonly #log = recordLog();
 
-  constructor({ hasStore = false } = {}) {
+  constructor({ hasStore }: { readonly hasStore?: boolean } = {}) {
     this.store = hasStore ? new MemoryStore({ shards: 8, forgets: false }) : undefined;
   }
 
