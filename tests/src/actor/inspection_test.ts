@@ -25,6 +25,8 @@ Deno.test("Inspection shows an idle actor, before and after its first message", 
     taken: 0,
     restarts: 0,
     busyMs: undefined,
+    concurrent: 0,
+    maxConcurrent: 1_000,
     childCount: 0,
   };
   assertEquals(only(stage), idle as ActorView);

@@ -276,3 +276,22 @@ Deno.test("ctx.concurrently throws in a durable actor, and names the alternative
   assertMatch(String(error.cause), /workflow.*hostInMemory/);
   assertEquals(library.runs, []);
 });
+
+Deno.test("messages that are handled again after a duplicate keep their own hooks, meta and scope", async () => {
+  for (const enter of variantsOf(({ meta }, run) => scope.run(meta.tenant!, run))) {
+    const library = new Library();
+    const { sim, runs } = library;
+    const add = (entities: Entities, name: string) =>
+      as(name, () => ask(entities.at(Books, "a", { idempotencyKey: name })).add());
+    const first = await library.open();
+    await sim.run(add(first, "ada").then(() => first.close()));
+    const ends: unknown[] = [];
+    const second = await library.open(noteEnds(ends), enter);
+    runs.length = 0;
+    // The store rejects the first turn as a duplicate, which rolls the others back.
+    assertEquals(await sim.run(Promise.all(["ada", "bob", "cy"].map((name) => add(second, name)))), [1, 2, 3]);
+    assertEquals(ends.toSorted(), [1, 2, 3]);
+    assertEquals(runs.slice(-2), ["bob in bob", "cy in cy"]);
+    assert(runs.length > 3, `Only ${runs} have run`);
+  }
+});
