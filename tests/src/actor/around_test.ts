@@ -11,7 +11,7 @@ import {
   SupervisorStrategy,
   withMeta,
 } from "../../../mod.ts";
-import { TestProbe } from "../../../src/testing/mod.ts";
+import { TestProbe } from "../../../src/testing/probe.ts";
 import { act, boom, type Do, hang, Stage } from "../../support/scripted.ts";
 import { as, tenant } from "../../support/tenants.ts";
 
