@@ -118,6 +118,7 @@ Deno.test("an actor handles a message once for each idempotency key, and its rep
   ) {
     const { status, body } = await one.post({ ...ADD, message });
     assertMatch(`${status} ${body.error}`, expected);
+    assertEquals(body.isCertain, status === 500 || undefined);
   }
   assertEquals(one.record.length, 3);
   assertEquals((await one.post({ ...ADD, action: "start", message: undefined })).status, 400);
