@@ -273,6 +273,20 @@ test("an irreversible call holds the refund if its child fails after an unmarked
     assertEquals(shop.warnings.map((text) => text.split(" has run")[0]), ['Its child "parcel"']);
   }));
 
+test("terminating a paused child whose own child has shipped holds the refund", () =>
+  play(async (shop, ctx) => {
+    if (ctx.key === "middle") return ctx.call(Parcels, "a", false);
+    await shop.charge(ctx);
+    await ctx.call(Jobs, "middle", undefined);
+  }, async (shop) => {
+    const middle = shop.entities.at(Jobs, "middle");
+    await shop.clock.advance(SECOND / 2);
+    await middle.pause();
+    await shop.clock.advance(SECOND);
+    await middle.terminate();
+    assertEquals(await shop.outcome(), HELD);
+  }));
+
 test("rerun() refuses a caller whose child has kept its steps", () =>
   play((shop, ctx) => ctx.key === "a" ? ctx.call(Jobs, "middle", undefined) : failing()(shop, ctx), async (shop) => {
     await shop.outcome();
