@@ -9,7 +9,7 @@ import type { Relayed, ThreadData, ToMain, ToThread } from "./control.ts";
 import { ThreadError, type ThreadErrorCode } from "./errors.ts";
 import { BLOCKED_AFTER_MS, PING_MS } from "./limits.ts";
 import { startWorker, type WorkerHandle } from "./worker.ts";
-import { SHUTDOWN_TIMEOUT_MS, StopDeadline, WAIT_SHARE } from "../../src/actor/spi.ts";
+import { LONG_WORK_END, SHUTDOWN_TIMEOUT_MS, StopDeadline } from "../../src/actor/spi.ts";
 
 /** The bounds of a thread; see `ThreadsOptions`. */
 export interface ThreadLimits {
@@ -138,8 +138,9 @@ export class Thread {
     const deadline = this.#deadline.limit(timeout ?? Infinity);
     const post = () => this.post({ kind: "stop", timeout: timeout && deadline.leftMs(), drain });
     // Control messages overtake tells, and a thread whose tells are still on their way would seem to have no work.
-    if (drain) this.#listener.flush((timeoutMs === Infinity ? SHUTDOWN_TIMEOUT_MS : timeoutMs) * WAIT_SHARE).then(post);
-    else post();
+    if (drain) {
+      this.#listener.flush((timeoutMs === Infinity ? SHUTDOWN_TIMEOUT_MS : timeoutMs) * LONG_WORK_END).then(post);
+    } else post();
   }
 
   /** Shortens the timeout of a thread that is shutting down. */

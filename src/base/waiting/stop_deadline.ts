@@ -7,15 +7,6 @@ import type { Clock, ClockTimer } from "../clock.ts";
 import { SHUTDOWN_TIMEOUT_MS } from "../limits.ts";
 import { warn } from "../log.ts";
 
-/** The share of a timeout after which long-running work is no longer waited for. */
-export const WAIT_SHARE = 0.5;
-
-/** The share of a timeout after which backlogs are dropped. The rest is for the `stopped` hooks. */
-export const WORK_SHARE = 0.75;
-
-/** The share at which a stage that is late leaves the rest of the last quarter to the hooks that follow it. */
-export const LAST_SHARE: number = (WORK_SHARE + 1) / 2;
-
 /** A callback that is due when a share of the timeout has passed. */
 interface Mark {
   readonly share: number;

@@ -29,7 +29,7 @@ import { BACKGROUND_MOVES_MAX, CONCURRENT_MOVES_SHARE } from "../limits.ts";
 import type { LocalShard } from "../placement/own_shards.ts";
 import type { Ownership } from "./ownership.ts";
 import type { Sharding } from "./sharding.ts";
-import { WORK_SHARE } from "../../base/waiting/stop_deadline.ts";
+import { BACKLOG_END } from "../../base/waiting/stop_shares.ts";
 
 /** Drains shards, and hands them to other nodes. */
 export class ShardMoves {
@@ -47,7 +47,7 @@ export class ShardMoves {
   async giveUpAll(except?: ReadonlySet<string>): Promise<void> {
     const { context: { deadline }, shards } = this.#options;
     const kinds = new Map([...this.#options.kinds].filter(([name]) => !except?.has(name)));
-    const isLate = deadline.work.passed(WORK_SHARE);
+    const isLate = deadline.work.passed(BACKLOG_END);
     const dormantShardPermits = new Semaphore(BACKGROUND_MOVES_MAX);
     const moves = [...kinds].flatMap(([name, { own }]) => {
       const openShardPermits = new Semaphore(Math.ceil(shards * CONCURRENT_MOVES_SHARE));

@@ -12,7 +12,8 @@
  */
 
 import { watchFrozenTime } from "../../../base/waiting/frozen_time.ts";
-import { LAST_SHARE, type StopDeadline } from "../../../base/waiting/stop_deadline.ts";
+import { type StopDeadline } from "../../../base/waiting/stop_deadline.ts";
+import { LATE_STAGE_END } from "../../../base/waiting/stop_shares.ts";
 import type { ShutdownOptions, StopOrder } from "../../options.ts";
 import type { Cell } from "./cell.ts";
 import { abandon, describeWorkOf, drainLast, hasHook } from "./drain.ts";
@@ -83,5 +84,5 @@ export function closeEntities(
 function turnOfHooks(runtime: Runtime, deadline: StopDeadline): Promise<unknown> {
   const ready = Promise.all([...runtime.entities].map(({ readyForHooks }) => readyForHooks));
   const hasHooks = (): boolean => someCell(ordinaryActorsOf(runtime), hasHook);
-  return Promise.race([ready, deadline.passed(LAST_SHARE).then(() => hasHooks() ? undefined : ready)]);
+  return Promise.race([ready, deadline.passed(LATE_STAGE_END).then(() => hasHooks() ? undefined : ready)]);
 }
