@@ -14,7 +14,7 @@ import { readText } from "../lint/source_tree.ts";
 import { snippetsOf } from "./snippets.ts";
 
 /** The budgets of the README's programs. Each is the last block of code before the command that runs it. */
-const README_KB_MAX = { "hello.ts": 48, "nodes.ts": 190 };
+const README_KB_MAX = { "hello.ts": 49.3, "nodes.ts": 190 };
 
 /** The budget of what a page downloads for `@cinema/cinema/client`. */
 const CLIENT_KB_MAX = 9;

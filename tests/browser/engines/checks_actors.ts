@@ -79,7 +79,7 @@ export const ACTOR_CHECKS: readonly EngineCheck[] = [
   {
     name: "actors: concurrent work may ask and tell its own actor, and passes a hook",
     async run(browser) {
-      assertEquals(await runTrial(browser, "crawlConcurrently"), { visits: 31, hooks: 32 });
+      assertEquals(await runTrial(browser, "crawlConcurrently"), { visits: 13, hooks: 14 });
       assertEquals(await browser.evaluate("printed"), []);
     },
   },

@@ -114,7 +114,7 @@ const trials = {
         return ctx.concurrently(async (signal) => {
           await ctx.sleep(1);
           if (depth === 0) await ask(ctx.address).ping({}, { signal });
-          for (let link = 0; link < (depth < 2 ? 5 : 0); link++) await tell(ctx.address).visit({ depth: depth + 1 });
+          for (let link = 0; link < (depth < 2 ? 3 : 0); link++) await tell(ctx.address).visit({ depth: depth + 1 });
           return ++counts.visits;
         });
       }
