@@ -17,7 +17,8 @@ export type TunnelOperation =
   | { readonly op: "write"; readonly received: number; readonly sent: number; readonly frames: readonly string[] }
   /** Reads outgoing fragments from sequence number `from`. The reply is `false` if a later read supersedes this. */
   | { readonly op: "read"; readonly received: number; readonly from: number; readonly waitMs: number }
-  | { readonly op: "close" };
+  /** Delivers the last frames of the client, if it has any, and ends the tunnel. */
+  | { readonly op: "close"; readonly sent?: number; readonly frames?: readonly string[] };
 
 /** What a tunnel needs of its gateway. */
 export interface TunnelOptions {
@@ -88,6 +89,7 @@ export class Tunnel implements GatewaySocket {
 
   async #perform(operation: TunnelOperation): Promise<readonly string[] | boolean> {
     if (operation.op === "close") {
+      if (operation.frames?.length) await this.#write(operation.sent!, operation.frames);
       this.end();
       return true;
     }

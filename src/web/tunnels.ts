@@ -130,7 +130,9 @@ function parseRequest(text: string): TunnelRequest {
   const { op, tunnel, received, sent, frames, waitMs } = isObject(fields) ? fields : {} as Record<string, unknown>;
   if (op === "open") return { op };
   if (typeof tunnel === "string" && tunnel.length <= TUNNEL_HEAD_BYTES_MAX) {
-    if (op === "close") return { op, tunnel };
+    if (op === "close") {
+      return isCount(sent) && isTexts(frames) ? { op, tunnel, sent, frames } : { op, tunnel, sent: 0, frames: [] };
+    }
     if (op === "write" && isCount(received) && isCount(sent) && isTexts(frames)) {
       return { op, tunnel, received, sent, frames };
     }

@@ -34,7 +34,8 @@ export type TunnelRequest =
   }
   /** With `waitMs`, the response ends after the first parts, or after that time. Without it, it stays open. */
   | { readonly op: "read"; readonly tunnel: string; readonly received: number; readonly waitMs?: number | undefined }
-  | { readonly op: "close"; readonly tunnel: string };
+  /** The gateway handles the `frames` first, as for a `write`. */
+  | { readonly op: "close"; readonly tunnel: string; readonly sent: number; readonly frames: readonly string[] };
 
 /** The response to `open`. */
 export interface TunnelOpened {

@@ -50,7 +50,8 @@ export class HttpNetwork {
   page(token: string | (() => string), openSocket?: () => ClientSocket): Page {
     const [statuses, retries]: [string[], string[]] = [[], []];
     const device = new Device(this.#clock, this.#random);
-    const platform: Platform = { ...device.platform, open: () => openSocket!() };
+    const window = new EventTarget();
+    const platform: Platform = { ...device.platform, page: window, open: () => openSocket!() };
     const client = connectOn(platform, {
       url: `${ORIGIN}/api`,
       token,
@@ -59,7 +60,7 @@ export class HttpNetwork {
       onStatus: (status) => statuses.push(status),
       onRetry: ({ message }) => retries.push(message),
     });
-    this.#pages.push({ ...client, device, statuses, retries } as unknown as Page);
+    this.#pages.push({ ...client, device, window, statuses, retries } as unknown as Page);
     return this.#pages.at(-1)!;
   }
 
