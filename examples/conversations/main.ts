@@ -14,6 +14,7 @@ import { closeServer, listenForStop } from "../support/stopping.ts";
 import { respond } from "./api.ts";
 import { hostConversations } from "./conversation.ts";
 import { fakeModel } from "./model.ts";
+import page from "./page.html" with { type: "text" };
 
 const [port = 8001, ...allPorts] = Deno.args.map(Number);
 if (![port, ...allPorts].every((one) => Number.isInteger(one) && one > 1_000 && one < 64_000)) {
@@ -35,7 +36,6 @@ const entities = await Entities.open(system, node === undefined ? {} : { node })
 const stopSignal = listenForStop();
 hostConversations(entities, fakeModel(system.clock), log);
 
-const page = await Deno.readTextFile(new URL("page.html", import.meta.url));
 const server = Deno.serve(
   { hostname: "127.0.0.1", port, onListen: () => console.log(`Open http://localhost:${port}/`) },
   (request) =>

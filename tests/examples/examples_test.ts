@@ -33,6 +33,15 @@ const SCENES: readonly Scene[] = [
   },
   { programs: { "upload/worker.ts": "web.ts 9003", "upload/web.ts": "Try: curl" }, ports: [9003] },
   { programs: { "observer/main.ts": "Look at" }, ports: [8000], portOption: "--port" },
+  {
+    programs: { "conversations/main.ts": "Open http://localhost" },
+    ports: [8001],
+    async play([program], [port]) {
+      const init = { method: "DELETE", headers: { authorization: "Bearer bob" } };
+      assertEquals(await (await fetch(`http://127.0.0.1:${port}/acme/support`, init)).text(), "Forbidden");
+      await program!.until("] cancel /conversation/acme/support: Rejection: Forbidden");
+    },
+  },
   { programs: { "shop/main.ts": "Try: curl" }, ports: [8000] },
   { programs: { "signup/main.ts": "curl -X POST" }, ports: [8000] },
   { programs: { "import/main.ts": "%" } },
@@ -191,5 +200,5 @@ Deno.test("every file in examples/ is run by a test, or is a part of one that is
   };
   for (const path of [...commands.keys(), ...NOT_ON_A_PAGE, ...IN_SLOW_SUITES, ...TOO_SLOW]) cover(path);
   assertEquals([...texts.keys()].filter((path) => path.endsWith(".ts") && !covered.has(path)), []);
-  assertEquals([...covered].filter((path) => !texts.has(path)), []);
+  assertEquals([...covered].filter((path) => path.endsWith(".ts") && !texts.has(path)), []);
 });
