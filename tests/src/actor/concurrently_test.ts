@@ -6,6 +6,7 @@ import {
   type Context,
   ContextClosedError,
   HandlerAbandonedError,
+  pool,
   Rejection,
   SupervisorStrategy,
 } from "../../../mod.ts";
@@ -246,4 +247,39 @@ Deno.test("ctx.concurrently throws for a promise, for options, and once its inst
   await assertRejects(() => stage.spawn("b", {}, { maxConcurrent: 0 }), RangeError, "maxConcurrent");
   await stage.system.stop(addr);
   assertThrows(() => start(boom), ContextClosedError);
+});
+
+Deno.test("a handlerTimeout aborts the concurrent work of its own handler, and no other", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a", {}, { ...RESUME, handlerTimeout: 50 });
+  const other = addr.send(beside((_, ctx) => delay(stage, 10).then(() => ctx.sleep(100)).then(() => "done")));
+  let own!: AbortSignal;
+  errorOf(addr.send(act((ctx) => (ctx.concurrently((signal) => (own = signal, hang())), ctx.sleep(80)))));
+  await stage.clock.advance(200);
+  assertEquals({ other: await other, isAborted: own.aborted }, { other: "done", isAborted: true });
+});
+
+Deno.test("a least-busy pool counts the concurrent work of tells", async () => {
+  await using stage = new Stage();
+  const workers = [await stage.spawn("a"), await stage.spawn("b")];
+  workers[0]!.trySend(beside((_, ctx) => ctx.sleep(600)));
+  await stage.clock.settle();
+  const both = pool(workers, { routing: "least-busy" });
+  for (let count = 0; count < 3; count++) assertEquals(await both.send(act((ctx) => ctx.id)), "/b");
+});
+
+Deno.test("work that no handler has returned frees its place when it fails, also during a later handler", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a", {}, RESUME);
+  addr.trySend(act((ctx) => void ctx.concurrently(() => ctx.sleep(10).then(boom))));
+  addr.trySend(act((ctx) => ctx.sleep(500)));
+  await stage.clock.advance(10);
+  assertEquals(new Inspection(stage.system).topLevel(1)[0]!.concurrent, 0);
+});
+
+Deno.test("concurrent work that returns a LateReply fails its call", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a");
+  const error = await errorOf(addr.send(beside((_, ctx) => ctx.concurrently(() => 1))));
+  assertMatch(String(error.cause), /^TypeError: Cannot return a LateReply/);
 });

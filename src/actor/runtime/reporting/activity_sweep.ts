@@ -56,7 +56,7 @@ export class ActivitySweep {
     const seenAt = new Map<Cell, number>();
     for (const { cell: ref, seenAt: at } of before?.active ?? []) {
       const cell = ref.deref();
-      if (cell !== undefined && children.has(cell) && this.#snapshot - at < LINGER) seenAt.set(cell, at);
+      if (cell !== undefined && isAmong(children, cell) && this.#snapshot - at < LINGER) seenAt.set(cell, at);
     }
     // An actor with fast handlers always looks idle, so windows overlap to compare two samples of its message count.
     const window = windowOf(children, before?.cursor?.deref(), 2 * this.#stride);
@@ -90,7 +90,12 @@ export class ActivitySweep {
 function windowOf(children: Children, start: Cell | undefined, count: number): Cell[] {
   const [oldest] = children.first(1);
   const cells: Cell[] = [];
-  let cell = start !== undefined && children.has(start) ? start : oldest;
+  let cell = start !== undefined && isAmong(children, start) ? start : oldest;
   for (; cells.length < Math.min(count, children.size); cell = cell!.youngerSibling ?? oldest) cells.push(cell!);
   return cells;
+}
+
+/** Whether a cell that was one of `children` still is. */
+function isAmong(children: Children, cell: Cell): boolean {
+  return cell.olderSibling !== undefined || children.first(1)[0] === cell;
 }

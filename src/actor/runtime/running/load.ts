@@ -6,6 +6,7 @@
 import { isInLongBackoff } from "../life/long_backoff.ts";
 import { openAsksOf } from "../sending/ask.ts";
 import { cellOf } from "../sending/sending.ts";
+import { concurrentOf } from "./concurrent.ts";
 
 /** The load of an actor that cannot answer now. It is below `Infinity`, because its messages wait and do not fail. */
 export const UNREADY: number = Number.MAX_VALUE;
@@ -39,7 +40,9 @@ export function loadOf(ref: object): number {
   const cell = cellOf(ref);
   if (cell === undefined) return reportedLoadOf(ref);
   if (isInLongBackoff(cell)) return UNREADY;
-  return cell.queued + (cell.mailboxIfAny?.waitingMessages ?? 0) + (cell.isBusy ? 1 : 0) + openAsksOf(cell);
+  // The concurrent work of an ask is also an open ask, and must not count twice.
+  const begun = (cell.isBusy ? 1 : 0) + Math.max(openAsksOf(cell), concurrentOf(cell));
+  return cell.queued + (cell.mailboxIfAny?.waitingMessages ?? 0) + begun;
 }
 
 /** An object that stands for an actor, whichever of its addresses is given. `null` if the address has no actor. */
