@@ -40,4 +40,12 @@ Deno.test("A hook sees each call once, and its refusal leaves neither a stored r
   await until(() => ends.length === 4);
   assertEquals(ends.toSorted(), ["a undefined", "a undefined", "next 1", "next Rejection: Forbidden"]);
   await shop.drained();
+
+  ends.length = 0;
+  for (const name of ["eve", "ada"]) {
+    await as(name, () => shop.caller.tell(Tills, "b", { type: "add" }, { idempotencyKey: "1" }));
+    await shop.drained();
+  }
+  await until(() => ends.length === 2);
+  assertEquals(ends, ["b Rejection: Forbidden", "b 1"]);
 });
