@@ -126,6 +126,12 @@ export const HOLD_CHECKS: readonly Check[] = [
       };
 
       await ship("kept");
+      await page.route(/kind=parcel/, (route) => route.fulfill({ status: 502 }));
+      await press(page, "Cancel");
+      await dialog.getByText("Not all children could be checked.").waitFor();
+      await confirm(page, "Back");
+      await page.unroute(/kind=parcel/);
+      world.expectStatus(502);
       await press(page, "Cancel");
       await dialog.getByText("The child parcel/kept has reached an irreversible step").waitFor();
       await checkLooks(page, "hold_cancel_child");
@@ -135,6 +141,10 @@ export const HOLD_CHECKS: readonly Check[] = [
       await enter(world, "");
       await page.getByText("cancelled, and waiting for your decision").waitFor();
       await checkLooks(page, "hold_unmarked_overview");
+      await enter(world, "workflows?kind=order&status=held");
+      await press(page, "Retry all");
+      await dialog.getByText("both shipped and refunded").waitFor();
+      await confirm(page, "Back");
       await enter(world, "workflow?kind=order&key=kept");
       await page.getByText(/^Held: a child has run an irreversible step/).waitFor();
       await checkLooksOnPhoneToo(page, "hold_unmarked");
@@ -162,6 +172,10 @@ export const HOLD_CHECKS: readonly Check[] = [
       await confirm(page, "Keep the steps");
       await until(async () => await entities.count(Orders, { status: "undone" }) === 3);
       assertEquals(refunded, ["undone"]);
+      await ship("terminated");
+      await entities.at(Orders, "terminated").terminate();
+      await page.getByText("An irreversible step of the child parcel/terminated may have taken effect.").waitFor();
+      assertEquals(await countOf(page, "Rerun"), 0);
       await enter(world, "workflows?kind=order&status=undone");
       await press(page, "Rerun all");
       assertMatch(

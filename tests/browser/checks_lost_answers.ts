@@ -137,7 +137,7 @@ export const LOST_ANSWER_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "lost answers: a bulk cancel keeps its request through a reset, a cut response and a refused repeat",
+    name: "lost answers: a bulk cancel keeps its request through a proxy's error, a reset, a Stop and a refused repeat",
     observer: ADMIN,
     async run(world) {
       await using entities = await Entities.open(world.system, { store: new MemoryStore() });
@@ -151,9 +151,11 @@ export const LOST_ANSWER_CHECKS: readonly Check[] = [
       await dialog.getByText("3 workflows match.").waitFor();
       await failOrders(entities, ["4", "5", "6"]);
       const losses: [string, Parameters<typeof loseNextAnswer>[1]][] = [
+        ["answered 408", (route) => route.fulfill({ status: 408, contentType: "text/html" })],
         ["cannot be reached", reset],
+        ["Stopped before any answer", () => press(dialog, "Stop")],
         ["The connection was lost", (route) => route.fulfill({ body: "" })],
-        ["answered 429", (route) => route.fulfill({ status: 429, contentType: "text/html" })],
+        ["The repeat was refused", (route) => route.fulfill({ status: 409, json: { error: "No" } })],
       ];
       for (const [problem, lose] of losses) {
         await loseNextAnswer(page, lose);
@@ -166,8 +168,29 @@ export const LOST_ANSWER_CHECKS: readonly Check[] = [
       await dialog.getByText("Finished: 3 cancelled.").waitFor();
       assertEquals(
         { refunded: shop.refunded.toSorted(), sent: sent.length, distinct: new Set(sent).size },
-        { refunded: ["1", "2", "3"], sent: 4, distinct: 1 },
+        { refunded: ["1", "2", "3"], sent: 6, distinct: 1 },
       );
+      world.complaints.length = 0;
+    },
+  },
+  {
+    name: "lost answers: a repeat that the server no longer recognizes says that the first attempt may have worked",
+    observer: ADMIN,
+    async run(world) {
+      await using entities = await Entities.open(world.system, { store: new MemoryStore() });
+      new Shop().host(entities);
+      await failOrders(entities, ["1"]);
+      const page = await enter(world, AT_PACK);
+      const dialog = page.getByRole("dialog");
+      await page.route("**/repair.json", async (route) => {
+        await route.fetch({ headers: { ...await route.request().allHeaders(), "cinema-request": "forgotten" } });
+        await reset(route);
+      }, { times: 1 });
+      await press(page, "Cancel all");
+      await press(dialog, "Cancel 1 workflow");
+      await dialog.getByText(IN_DOUBT).waitFor();
+      await press(dialog, "Cancel 1 workflow");
+      await dialog.getByText("may have changed those that are left alone now").waitFor();
       world.complaints.length = 0;
     },
   },
@@ -217,6 +240,11 @@ export const LOST_ANSWER_CHECKS: readonly Check[] = [
       await dialog.getByText("already exists").waitFor();
       assertEquals(await dialog.getByText(IN_DOUBT).count(), 0);
       await dialog.getByLabel("Key").fill("newer");
+      const unhosted = { status: 503, json: { error: "No host", isCertain: true } };
+      await page.route("**/repair.json", (route) => route.fulfill(unhosted), { times: 1 });
+      await press(dialog, "Start");
+      await dialog.getByText("No host").waitFor();
+      assertEquals(await dialog.getByText(IN_DOUBT).count(), 0);
       await confirm(page, "Start");
       world.complaints.length = 0;
     },

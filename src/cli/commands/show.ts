@@ -110,7 +110,7 @@ async function showWorkflow(flow: WorkflowDocument | "pending", address: KindAnd
     // If its code holds a workflow, the step that has begun last is not at fault.
     [flow.status === "held" && !entries.some(isHeld) ? "Last step" : "Step", endedAt === undefined && flow.step],
     ["Irreversible", flow.irreversibleStep],
-    ["Cancellation", flow.isCancelPending && "pending: its steps are undone as soon as the hold ends"],
+    ["Cancellation", flow.isCancelPending && "pending: it continues as soon as the hold ends"],
     ["Failed step", flow.failedStep],
     ["Error", flow.error?.split("\n")],
     ["Remedy", flow.status === "held" && remedyText(flow.advice ?? adviceFor(flow.error))],

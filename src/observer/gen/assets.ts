@@ -6854,7 +6854,9 @@ async function checked(response) {
   const said = type.startsWith("text/plain") ? await response.text() : error;
   // A proxy may answer with a whole page of its own.
   const message = typeof said === "string" && said !== "" ? said : \`The server answered \${status}.\`;
-  throw status < 500 || isCertain === true ? new Refusal(message) : new Error(message);
+  // A proxy may give any status after it has passed the request on, except those with which it denies access.
+  const isRefused = status < 500 ? typeof error === "string" || status === 403 : isCertain === true;
+  throw isRefused ? new Refusal(message) : new Error(message);
 }
 
 // indexed_actors.js
@@ -7004,6 +7006,10 @@ const UNTIL_RESUMED = "No step or undo runs until you choose Resume.";
 
 const UNDONE_AFTER_REPAIR = "You need not cancel again: a held workflow is undone as soon as it is repaired.";
 
+/** After two minutes or a restart, the server no longer knows which workflows the first attempt has changed. */
+const MAY_BE_CHANGED = "The attempt whose answer was lost may have changed those that are left alone now. Check them " +
+  "before you repair them by hand.";
+
 /** Emits \`"repaired"\` when something may have changed. */
 const REPAIRS = new EventTarget();
 
@@ -7014,6 +7020,8 @@ function confirmRepair(repair) {
 
 class RepairDialog {
   #repair;
+  #closed = new AbortController();
+  /** Stops the latest attempt. */
   #stop = new AbortController();
   #dialog = html("dialog", { class: "repair", "aria-labelledby": "repair-title" });
   #form = html("form");
@@ -7064,7 +7072,7 @@ class RepairDialog {
       const hasChanged = this.#hasVersion !== Boolean(this.#typedVersion());
       if (this.#filter !== undefined && hasChanged) this.#countMatches(this.#filter);
     });
-    addEventListener("hashchange", () => this.#isRunning || this.#dialog.close(), { signal: this.#stop.signal });
+    addEventListener("hashchange", () => this.#isRunning || this.#dialog.close(), { signal: this.#closed.signal });
     // Escape stops a running repair, and leaves the dialog open to say how far the repair has got.
     this.#dialog.addEventListener("cancel", (event) => {
       if (!this.#isRunning) return;
@@ -7073,6 +7081,7 @@ class RepairDialog {
     });
     this.#dialog.addEventListener("close", () => {
       this.#stop.abort();
+      this.#closed.abort();
       this.#dialog.remove();
     });
     document.body.append(this.#dialog);
@@ -7203,6 +7212,7 @@ class RepairDialog {
     }
     /** @type {RepairProgress | undefined} */
     let progress;
+    this.#stop = new AbortController();
     this.#setRunning(true);
     this.#status.replaceChildren(this.#filter === undefined ? "" : "Starting…");
     try {
@@ -7210,6 +7220,10 @@ class RepairDialog {
       if (!progress?.isOver) throw new Error("The connection was lost before the action finished.");
     } catch (error) {
       if (progress === undefined) this.#status.replaceChildren();
+      // A silent connection can be ended only by Stop, and may have carried the whole repair.
+      if (this.#stop.signal.aborted && progress === undefined) {
+        return this.#offerRepeat(request, new Error("Stopped before any answer had arrived."));
+      }
       if (!this.#stop.signal.aborted) {
         // The refusal of a repeat says nothing about the first attempt.
         const isRefused = error instanceof Refusal && this.#unanswered === undefined;
@@ -7248,7 +7262,9 @@ class RepairDialog {
     this.#unanswered = request;
     this.#setRunning(false);
     this.#fields.disabled = true;
-    const repeat = \`Confirming again repeats the same request\${this.#filter ? ", for the same workflows" : ""}.\`;
+    const repeat = error instanceof Refusal
+      ? "The repeat was refused, perhaps because the first attempt has worked. Close this dialog, and check."
+      : \`Confirming again repeats the same request\${this.#filter ? ", for the same workflows" : ""}.\`;
     const doubt = box("p", "reason warn", box("strong", "", "This may have taken effect."), \` \${repeat}\`);
     this.#status.append(errorBlock({ error: problemOf(error, this.#form) }), doubt);
     setText(this.#back, "Close");
@@ -7294,6 +7310,7 @@ class RepairDialog {
       now.length === 0 || held === changed ? "" : html("p", {}, \`Status now: \${now.join(", ")}.\`),
       paused === 0 ? "" : html("p", {}, \`\${plural(paused, "workflow is", "workflows are")} paused. \${UNTIL_RESUMED}\`),
       ...spared.map((one) => drawSpared(\`\${this.#repair.body["kind"]}\`, one, "left alone")),
+      this.#unanswered !== undefined && unchanged > 0 ? box("p", "reason warn", MAY_BE_CHANGED) : "",
       hint === undefined ? "" : html("p", {}, hint),
       ...remedies,
       ...errors.map(({ key, error }) => errorBlock({ error: \`\${key}: \${error}\` })),
@@ -7326,11 +7343,11 @@ class RepairDialog {
 function drawSpared(kind, { reason, count: total, keys }, how) {
   const links = keys.flatMap((key, at) => [at === 0 ? ": " : ", ", linkTo("workflow", { kind, key }, key)]);
   const isCut = keys.length > 0 && total > keys.length;
-  return box("p", "", \`\${count(total)} \${how} (\${total > 1 ? forEach(reason) : reason})\`, ...links, isCut && ", …");
+  return box("p", "", \`\${count(total)} \${how} (\${total > 1 ? reasonForMany(reason) : reason})\`, ...links, isCut && ", …");
 }
 
 /** Rewords a reason, such as "it has ended", for several workflows. @param {string} reason */
-function forEach(reason) {
+function reasonForMany(reason) {
   if (reason.startsWith("it ")) return \`each \${reason.slice("it ".length)}\`;
   return /\\bits?\\b/.test(reason) ? \`for each, \${reason}\` : reason;
 }
@@ -7495,6 +7512,7 @@ const WITHOUT_MATCHING_CODE = {
  * @property {boolean} [needsStep] Whether a fork must name a step, instead of starting over.
  * @property {string} [label]
  * @property {boolean} [isPrimary]
+ * @property {boolean} [isFinal] Whether it cannot be taken back, although this repair usually can.
  * @property {string | undefined} [warning] The main danger, if it depends on the workflow.
  * @property {HoldAdvice | undefined} [advice] What helps the workflow, or one of the workflows, if it is held.
  * @property {Part[] | (() => Part[])} [notes] The other caveats that apply. A function is called as the dialog opens.
@@ -7510,7 +7528,7 @@ const WITHOUT_MATCHING_CODE = {
  * @param {ButtonOptions} [options]
  */
 function workflowButton(action, target, options = {}) {
-  const { label, isPrimary, warning, advice, alternative, narrowed, body, notes = [] } = options;
+  const { label, isPrimary, isFinal, warning, advice, alternative, narrowed, body, notes = [] } = options;
   const { kind } = target;
   const repair = WORKFLOW_REPAIRS[action];
   const { key, seenAt } = "key" in target ? target : {};
@@ -7527,6 +7545,7 @@ function workflowButton(action, target, options = {}) {
       ...repair,
       ...which,
       ...warning !== undefined && { warning },
+      ...isFinal && { isFinal },
       ...action === "retry" && advice?.decision && { warning: advice.remedy },
       ...advice?.needsOtherCode && textsWithoutMatchingCode(action, key === undefined, advice),
       verb,
@@ -8283,7 +8302,8 @@ function drawGroup(group, known, undone) {
     ? { kind, filter, subject: \`all workflows of \${kind} that \${how} for this cause\${name && \` at the step "\${name}"\`}\` }
     : { kind, key, seenAt: group.failedSince };
   // A single workflow has its repairs in its own view.
-  const canRetryAll = cause !== undefined && isWorkflow && isMany && source !== "failed" && !advice?.needsOtherCode;
+  const canRetryAll = cause !== undefined && isWorkflow && isMany && source !== "failed" && !advice?.needsOtherCode &&
+    advice?.decision !== "unmarked-call";
   const isOneDelivery = cause !== undefined && !isWorkflow && !isMany && id !== undefined;
   const buttons = [
     ...canRetryAll ? [workflowButton("retry", target)] : [],
@@ -9481,14 +9501,14 @@ function drawSteps(title, steps) {
  * @param {readonly ShownHistoryEntry[]} entries
  */
 function drawChildren(entries) {
-  const node = Object.assign(box("p", "reason warn"), { hidden: true });
+  if (!entries.some(({ kind }) => kind === "call")) return false;
+  const node = box("p", "reason warn", "Checking whether a child has reached an irreversible step…");
   findIrreversibleChild(entries).then((child) => {
-    if (child === undefined) return;
+    if (child === undefined) return node.remove();
     const effect = " has reached an irreversible step, which is neither stopped nor taken back. Unless its call has " +
       "an undo or the option irreversible, the undos of the steps before it are held until you decide.";
-    node.append(box("span", "", "The child ", linkTo("workflow", child), effect));
-    node.hidden = false;
-  });
+    node.replaceChildren(box("span", "", "The child ", linkTo("workflow", child), effect));
+  }, () => node.replaceChildren("Not all children could be checked. One may have reached an irreversible step."));
   return node;
 }
 
@@ -9501,15 +9521,14 @@ async function findIrreversibleChild(entries) {
   for (let left = DESCENDANTS_READ_MAX; calls.length > 0;) {
     const ended = calls.find(({ hasLastingEffect }) => hasLastingEffect);
     if (ended !== undefined) return ended.target;
-    const running = calls.filter(({ status }) => status === "pending").slice(0, left);
+    const running = calls.filter(({ status }) => status === "pending");
     left -= running.length;
-    /** @type {(WorkflowDocument | undefined)[]} */
-    const children = await Promise.all(
-      running.map(({ target }) => readRoute("workflow", queryOf({ ...target })).catch(() => undefined)),
-    );
-    const child = children.find((child) => child?.irreversibleStep !== undefined);
+    if (left < 0) throw new RangeError("There are too many children");
+    /** @type {WorkflowDocument[]} */
+    const children = await Promise.all(running.map(({ target }) => readRoute("workflow", queryOf({ ...target }))));
+    const child = children.find((child) => child.irreversibleStep !== undefined);
     if (child !== undefined) return child;
-    calls = children.flatMap((child) => child?.entries.filter(({ kind }) => kind === "call") ?? []);
+    calls = children.flatMap((child) => child.entries.filter(({ kind }) => kind === "call"));
   }
   return undefined;
 }
@@ -9543,6 +9562,14 @@ const PAUSE_KEEPS_SLOT = "The queue still admits paused workflows, so they can u
 
 const STEP_FINDS_TROUBLES = "The filter by step finds only workflows that are failing or held at that step, or were " +
   "undone by it. It misses those that run or hang there without an error.";
+
+/** What two repairs mean for a workflow that a child's irreversible step holds. @type {Record<string, string>} */
+const DECISION_WARNINGS = {
+  retry: "Where a child's irreversible step holds an undo, this undoes the steps before that child. If that step is " +
+    "a shipment, the order is then both shipped and refunded.",
+  skipUndo: "Where a child's irreversible step holds the undo, this keeps all steps before that child, and the " +
+    "workflow cannot be rerun.",
+};
 
 /** A row has only the text of its hold to tell that it is at an undo. */
 const HELD_AT_UNDO = /^(".*" cannot be undone: |the undo of ")/;
@@ -9623,8 +9650,11 @@ function drawList(list, { kind, query, filter, isNarrowed, choices }, known) {
   const target = { kind, filter, subject };
   const step = filter.get("step")?.replace(/^undo /, "");
   const advice = list.workflows.find(({ advice }) => advice?.needsOtherCode)?.advice;
+  const awaitsDecision = list.workflows.some(({ advice }) => advice?.decision === "unmarked-call");
   const buttons = actions.filter((action) => mayApply(action, list)).map((action) =>
-    action === "skip" || action === "skipUndo"
+    awaitsDecision && action in DECISION_WARNINGS
+      ? workflowButton(action, target, { step, warning: DECISION_WARNINGS[action], isFinal: true })
+      : action === "skip" || action === "skipUndo"
       ? skipButton(action, target, { ...chosen?.name === "undoing" && { status: "undoing" }, step })
       : workflowButton(action, target, {
         advice,
@@ -9802,18 +9832,19 @@ function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent, waits, advice } = workflow;
   const send = known.admin && !hasEnded(status) && status !== "undoing" && !workflow.isCancelPending &&
     sendButton({ kind, key });
-  const rerun = known.admin && status === "undone" && !workflow.isIrreversible &&
+  const rerun = known.admin && status === "undone" && !workflow.isIrreversible && !workflow.irreversibleChild &&
     rerunButton(workflow, known, { step: failedLastStep(workflow) });
   if (!known.control) return [send || rerun || readOnlyNote(known)];
   if (hasEnded(status)) {
-    const fork = workflowButton("fork", workflow, { step: workflow.interruptedStep });
+    const fork = workflowButton("fork", workflow, { step: firstInterruptedStep(workflow) });
     return [rerun, fork, workflowButton("delete", workflow)];
   }
+  const awaitsDecision = workflow.isCancelPending && advice?.decision === "unmarked-call";
   return [
     waits === "delay" && wakeButton(workflow),
     send,
     workflowButton(isPaused ? "resume" : "pause", workflow, { isPrimary: isPaused }),
-    status !== "undoing" && !workflow.isIrreversible &&
+    status !== "undoing" && !workflow.isIrreversible && !awaitsDecision &&
     workflowButton("cancel", workflow, { advice, notes: () => cancelNotes(workflow) }),
     workflowButton("terminate", workflow, {
       notes: [
@@ -9842,14 +9873,22 @@ function hasPassedIrreversible({ irreversibleStep, entries }) {
  * @returns {Part}
  */
 function drawIrreversible(workflow) {
-  const { irreversibleStep: step, status, interruptedStep, keptFor, advice } = workflow;
+  const { irreversibleStep: step, status, interruptedSteps, irreversibleChild, keptFor, advice } = workflow;
   /** @type {(tone: string, title: string, text: string) => HTMLElement} */
   const notice = (tone, title, text) =>
     keyed("irreversible", box("section", \`reason \${tone}\`, html("h3", {}, title), box("p", "", text)));
-  if (interruptedStep !== undefined) {
-    const text = 'The workflow cannot be rerun. Check in the other system. If the step has had no effect, "Fork" ' +
-      "runs it again, and keeps the steps before it.";
-    return notice("warn", \`The irreversible step "\${interruptedStep}" may have taken effect.\`, text);
+  if (interruptedSteps !== undefined) {
+    const names = interruptedSteps.map((name) => \`"\${name}"\`).join(", ");
+    const [noun, remedy] = interruptedSteps.length === 1
+      ? ["step", 'If the step has had no effect, "Fork" runs it again, and keeps the steps before it.']
+      : ["steps", '"Fork" runs all of them again, so choose it only if none has had an effect.'];
+    const text = \`The workflow cannot be rerun. Check in the other system. \${remedy}\`;
+    return notice("warn", \`The irreversible \${noun} \${names} may have taken effect.\`, text);
+  }
+  if (irreversibleChild !== undefined) {
+    const title = ["An irreversible step of the child ", linkTo("workflow", irreversibleChild), " may have taken effect."];
+    const text = box("p", "", "A rerun could repeat that step, so none is offered. Check the child before you fork.");
+    return keyed("irreversible", box("section", "reason warn", box("h3", "", ...title), text));
   }
   if (keptFor !== undefined) {
     const title = \`The steps before the child "\${keptFor}" were kept.\`;
@@ -9862,6 +9901,11 @@ function drawIrreversible(workflow) {
   }
   const text = "The workflow cannot be cancelled, unless this step fails for good.";
   return advice?.decision !== "unknown-effect" && notice("calm", \`The irreversible step "\${step}" has begun.\`, text);
+}
+
+/** The step to suggest for the fork of a terminated workflow. @param {WorkflowDocument} workflow */
+function firstInterruptedStep({ interruptedSteps: [step] = [], entries }) {
+  return entries.some(({ name }) => name === \`\${step}#2\`) ? \`\${step}#1\` : step;
 }
 
 /**

@@ -20,7 +20,7 @@ import {
 } from "../history/commands.ts";
 import type { FailedRun } from "../history/history.ts";
 import { envelopeOf } from "../history/inbox.ts";
-import { hasTakenEffect, keepingChildOf, keptSteps } from "../history/irreversible.ts";
+import { hasTakenEffect, keepingChildOf, keptSteps, openIrreversibleOf } from "../history/irreversible.ts";
 import {
   type HistoryView,
   holdOf,
@@ -109,7 +109,7 @@ export function historyPage(history: HistoryView, { from, limit, withOutlook }: 
     held: held && withoutUndefined<HistoryError>({ error: held.error, stack: held.stack }),
     isForgotten: wasForgotten(history),
     keepingChild: withOutlook && keepingChildOf(history),
-    openIrreversible: withOutlook && history.open.find(({ isIrreversible }) => isIrreversible)?.name,
+    openIrreversible: withOutlook && openIrreversibleOf(history),
     inbox: history.inbox.map((item) => envelopeOf(item).message.type),
   });
 }

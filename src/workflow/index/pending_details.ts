@@ -33,8 +33,8 @@ export interface PendingDetails {
 export interface HistoryDetails {
   /** See `keepingChildOf`. */
   readonly keepingChild?: string | undefined;
-  /** An irreversible step or call that has no outcome. */
-  readonly openIrreversible?: string | undefined;
+  /** The irreversible steps and calls that have no outcome. */
+  readonly openIrreversible?: readonly string[] | undefined;
 }
 
 /** An entry that was read with {@linkcode WITH_PENDING_DETAILS}. */

@@ -142,6 +142,7 @@ const WITHOUT_MATCHING_CODE = {
  * @property {boolean} [needsStep] Whether a fork must name a step, instead of starting over.
  * @property {string} [label]
  * @property {boolean} [isPrimary]
+ * @property {boolean} [isFinal] Whether it cannot be taken back, although this repair usually can.
  * @property {string | undefined} [warning] The main danger, if it depends on the workflow.
  * @property {HoldAdvice | undefined} [advice] What helps the workflow, or one of the workflows, if it is held.
  * @property {Part[] | (() => Part[])} [notes] The other caveats that apply. A function is called as the dialog opens.
@@ -157,7 +158,7 @@ const WITHOUT_MATCHING_CODE = {
  * @param {ButtonOptions} [options]
  */
 export function workflowButton(action, target, options = {}) {
-  const { label, isPrimary, warning, advice, alternative, narrowed, body, notes = [] } = options;
+  const { label, isPrimary, isFinal, warning, advice, alternative, narrowed, body, notes = [] } = options;
   const { kind } = target;
   const repair = WORKFLOW_REPAIRS[action];
   const { key, seenAt } = "key" in target ? target : {};
@@ -174,6 +175,7 @@ export function workflowButton(action, target, options = {}) {
       ...repair,
       ...which,
       ...warning !== undefined && { warning },
+      ...isFinal && { isFinal },
       ...action === "retry" && advice?.decision && { warning: advice.remedy },
       ...advice?.needsOtherCode && textsWithoutMatchingCode(action, key === undefined, advice),
       verb,

@@ -71,5 +71,7 @@ async function checked(response) {
   const said = type.startsWith("text/plain") ? await response.text() : error;
   // A proxy may answer with a whole page of its own.
   const message = typeof said === "string" && said !== "" ? said : `The server answered ${status}.`;
-  throw status < 500 || isCertain === true ? new Refusal(message) : new Error(message);
+  // A proxy may give any status after it has passed the request on, except those with which it denies access.
+  const isRefused = status < 500 ? typeof error === "string" || status === 403 : isCertain === true;
+  throw isRefused ? new Refusal(message) : new Error(message);
 }

@@ -66,14 +66,14 @@ function drawSteps(title, steps) {
  * @param {readonly ShownHistoryEntry[]} entries
  */
 function drawChildren(entries) {
-  const node = Object.assign(box("p", "reason warn"), { hidden: true });
+  if (!entries.some(({ kind }) => kind === "call")) return false;
+  const node = box("p", "reason warn", "Checking whether a child has reached an irreversible step…");
   findIrreversibleChild(entries).then((child) => {
-    if (child === undefined) return;
+    if (child === undefined) return node.remove();
     const effect = " has reached an irreversible step, which is neither stopped nor taken back. Unless its call has " +
       "an undo or the option irreversible, the undos of the steps before it are held until you decide.";
-    node.append(box("span", "", "The child ", linkTo("workflow", child), effect));
-    node.hidden = false;
-  });
+    node.replaceChildren(box("span", "", "The child ", linkTo("workflow", child), effect));
+  }, () => node.replaceChildren("Not all children could be checked. One may have reached an irreversible step."));
   return node;
 }
 
@@ -86,15 +86,14 @@ async function findIrreversibleChild(entries) {
   for (let left = DESCENDANTS_READ_MAX; calls.length > 0;) {
     const ended = calls.find(({ hasLastingEffect }) => hasLastingEffect);
     if (ended !== undefined) return ended.target;
-    const running = calls.filter(({ status }) => status === "pending").slice(0, left);
+    const running = calls.filter(({ status }) => status === "pending");
     left -= running.length;
-    /** @type {(WorkflowDocument | undefined)[]} */
-    const children = await Promise.all(
-      running.map(({ target }) => readRoute("workflow", queryOf({ ...target })).catch(() => undefined)),
-    );
-    const child = children.find((child) => child?.irreversibleStep !== undefined);
+    if (left < 0) throw new RangeError("There are too many children");
+    /** @type {WorkflowDocument[]} */
+    const children = await Promise.all(running.map(({ target }) => readRoute("workflow", queryOf({ ...target }))));
+    const child = children.find((child) => child.irreversibleStep !== undefined);
     if (child !== undefined) return child;
-    calls = children.flatMap((child) => child?.entries.filter(({ kind }) => kind === "call") ?? []);
+    calls = children.flatMap((child) => child.entries.filter(({ kind }) => kind === "call"));
   }
   return undefined;
 }

@@ -82,18 +82,19 @@ function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent, waits, advice } = workflow;
   const send = known.admin && !hasEnded(status) && status !== "undoing" && !workflow.isCancelPending &&
     sendButton({ kind, key });
-  const rerun = known.admin && status === "undone" && !workflow.isIrreversible &&
+  const rerun = known.admin && status === "undone" && !workflow.isIrreversible && !workflow.irreversibleChild &&
     rerunButton(workflow, known, { step: failedLastStep(workflow) });
   if (!known.control) return [send || rerun || readOnlyNote(known)];
   if (hasEnded(status)) {
-    const fork = workflowButton("fork", workflow, { step: workflow.interruptedStep });
+    const fork = workflowButton("fork", workflow, { step: firstInterruptedStep(workflow) });
     return [rerun, fork, workflowButton("delete", workflow)];
   }
+  const awaitsDecision = workflow.isCancelPending && advice?.decision === "unmarked-call";
   return [
     waits === "delay" && wakeButton(workflow),
     send,
     workflowButton(isPaused ? "resume" : "pause", workflow, { isPrimary: isPaused }),
-    status !== "undoing" && !workflow.isIrreversible &&
+    status !== "undoing" && !workflow.isIrreversible && !awaitsDecision &&
     workflowButton("cancel", workflow, { advice, notes: () => cancelNotes(workflow) }),
     workflowButton("terminate", workflow, {
       notes: [
@@ -122,14 +123,22 @@ function hasPassedIrreversible({ irreversibleStep, entries }) {
  * @returns {Part}
  */
 function drawIrreversible(workflow) {
-  const { irreversibleStep: step, status, interruptedStep, keptFor, advice } = workflow;
+  const { irreversibleStep: step, status, interruptedSteps, irreversibleChild, keptFor, advice } = workflow;
   /** @type {(tone: string, title: string, text: string) => HTMLElement} */
   const notice = (tone, title, text) =>
     keyed("irreversible", box("section", `reason ${tone}`, html("h3", {}, title), box("p", "", text)));
-  if (interruptedStep !== undefined) {
-    const text = 'The workflow cannot be rerun. Check in the other system. If the step has had no effect, "Fork" ' +
-      "runs it again, and keeps the steps before it.";
-    return notice("warn", `The irreversible step "${interruptedStep}" may have taken effect.`, text);
+  if (interruptedSteps !== undefined) {
+    const names = interruptedSteps.map((name) => `"${name}"`).join(", ");
+    const [noun, remedy] = interruptedSteps.length === 1
+      ? ["step", 'If the step has had no effect, "Fork" runs it again, and keeps the steps before it.']
+      : ["steps", '"Fork" runs all of them again, so choose it only if none has had an effect.'];
+    const text = `The workflow cannot be rerun. Check in the other system. ${remedy}`;
+    return notice("warn", `The irreversible ${noun} ${names} may have taken effect.`, text);
+  }
+  if (irreversibleChild !== undefined) {
+    const title = ["An irreversible step of the child ", linkTo("workflow", irreversibleChild), " may have taken effect."];
+    const text = box("p", "", "A rerun could repeat that step, so none is offered. Check the child before you fork.");
+    return keyed("irreversible", box("section", "reason warn", box("h3", "", ...title), text));
   }
   if (keptFor !== undefined) {
     const title = `The steps before the child "${keptFor}" were kept.`;
@@ -142,6 +151,11 @@ function drawIrreversible(workflow) {
   }
   const text = "The workflow cannot be cancelled, unless this step fails for good.";
   return advice?.decision !== "unknown-effect" && notice("calm", `The irreversible step "${step}" has begun.`, text);
+}
+
+/** The step to suggest for the fork of a terminated workflow. @param {WorkflowDocument} workflow */
+function firstInterruptedStep({ interruptedSteps: [step] = [], entries }) {
+  return entries.some(({ name }) => name === `${step}#2`) ? `${step}#1` : step;
 }
 
 /**

@@ -214,6 +214,9 @@ Deno.test("orders whose step has an unknown effect are grouped by its own error,
   const { workflows }: WorkflowsDocument = await read(`workflows.json?${filter}`);
   assertEquals(workflows.map(({ key, error }) => ({ key, error })), [{ key: "wrong", error: `No such street${why}` }]);
 
+  const search = new URLSearchParams({ kind: "order", error: groups[0]!.error });
+  assertEquals((await read(`count.json?${search}`)).count, 1);
+
   const fail = { action: "skip", kind: "order", key: "late", step: "ship", rejection: "Never sent" };
   assertMatch((await post({ ...fail, step: "pack" })).body.error, /^Cannot fail "pack"/);
   await post({ action: "terminate", kind: "order", key: "late" });
@@ -233,4 +236,28 @@ Deno.test("the error of two mails has neither address, and that of one mail has 
     errors.push((await read("troubles.json")).groups[0].error);
   }
   assertEquals(errors, ["Unknown user ada@example.com", "Unknown user …"]);
+});
+
+Deno.test("a terminated order is not rerun if its child has shipped or may have, and names all its open steps", async () => {
+  const Parcels = workflow("parcel", (fate: string, { step }) => {
+    const ship = () => fate === "shipped" ? undefined : new Promise<void>(() => {});
+    return step("ship", ship, { irreversible: fate !== "reversible" });
+  });
+  const Orders = workflow("order", async (fate: string, { key, step, call, map, sleep }) => {
+    const ship = () => step("ship", () => new Promise<void>(() => {}), { irreversible: true });
+    await (fate === "two" ? map(["A", "B"], ship) : call(Parcels, key, fate));
+    await sleep(3_600_000);
+  });
+  const { read, post, settle, entities } = await service((worker) => {
+    worker.host(Parcels);
+    worker.host(Orders);
+  });
+  const statuses: Record<string, number> = {};
+  for (const key of ["shipped", "shipping", "reversible", "two"]) {
+    await settle(entities.at(Orders, key).start(key));
+    await settle(entities.at(Orders, key).terminate());
+    statuses[key] = (await post({ action: "rerun", kind: "order", key })).status;
+  }
+  assertEquals(statuses, { shipped: 409, shipping: 409, reversible: 200, two: 409 });
+  assertEquals((await read("workflow.json?kind=order&key=two")).interruptedSteps, ["map.0/ship", "map.1/ship"]);
 });
