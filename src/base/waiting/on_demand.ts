@@ -5,6 +5,7 @@
 
 import type { Clock } from "../clock.ts";
 import { virtualTimeUnder } from "./virtual_time.ts";
+import { importOutside } from "../platform/async_context.ts";
 
 const ALL: OnDemand<unknown>[] = [];
 
@@ -28,7 +29,7 @@ export class OnDemand<M> {
   /** Resolves with the module. A virtual clock stands still while it loads. */
   async load(clock: Clock): Promise<M> {
     if (this.loaded !== undefined) return this.loaded;
-    const loading = this.#import();
+    const loading = importOutside(this.#import);
     virtualTimeUnder(clock)?.waitFor(loading);
     return this.loaded = await loading;
   }

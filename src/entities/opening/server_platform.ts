@@ -7,13 +7,14 @@
 
 import { SqliteStore } from "../../store/sqlite/store.ts";
 import type { Platform } from "./platform.ts";
+import { importOutside } from "../../base/platform/async_context.ts";
 
 export const platform: Platform = {
   openSqlite: (path) => SqliteStore.open(path),
   // Each must be a single `import()`. Rollup lets a lazy chunk of a lazy chunk import the program's entry, which then
   // hangs if it awaits `open` at its top level.
-  loadReplica: async () => unlessLeftOut((await import("./server_only/replica.ts")).openReplica),
-  loadPostgres: async () => unlessLeftOut((await import("./server_only/postgres.ts")).connectTo),
+  loadReplica: async () => unlessLeftOut((await importOutside(() => import("./server_only/replica.ts"))).openReplica),
+  loadPostgres: async () => unlessLeftOut((await importOutside(() => import("./server_only/postgres.ts"))).connectTo),
   absolutePath: (path) => process.getBuiltinModule("node:path").resolve(path),
   isNextBuild() {
     const variable = "NEXT_PHASE";

@@ -186,3 +186,25 @@ test("the logger gets a failure in the meta of its call, also for a primitive or
     setLogger(undefined);
   }
 });
+
+test("a failure without meta is logged without any, although the same message object has had meta before", async () => {
+  class Flaky extends MethodActor {
+    #calls = 0;
+    refresh(): void {
+      if (++this.#calls === 2) throw new Error("A bug");
+    }
+  }
+  const logged: string[] = [];
+  setLogger(() => void logged.push(tenant()));
+  try {
+    await using system = new VirtualSystem();
+    const flaky = system.spawn(() => new Flaky());
+    const message = { type: "refresh" } as const;
+    await as("ada", () => flaky.send(message));
+    await flaky.doSend(message);
+    await system.clock.advance(1);
+  } finally {
+    setLogger(undefined);
+  }
+  assertEquals(logged, ["nobody"]);
+});

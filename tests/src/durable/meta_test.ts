@@ -31,6 +31,15 @@ class Desk extends DurableMethodActor<Notes> {
   read(): object[] {
     return this.state.notes as object[];
   }
+  refuse(): void {
+    throw new Rejection("No");
+  }
+  refuseLater(_: object, ctx: DurableContextOf<Desk>): void {
+    ctx.tell(Desks, "next", { type: "refuse" });
+  }
+  refuseWithDate(): void {
+    throw new Rejection("No", new Date(7));
+  }
   fail(): void {
     // deno-lint-ignore no-throw-literal
     throw "A text";
@@ -123,4 +132,28 @@ test("given() calls the handler with the test's meta, and lists its tells withou
   const { reply, tells } = as("acme", () => given(new Desk(new Notes())).when({ type: "pass", value: 1 }));
   assertEquals(reply, "acme");
   assertEquals(tells, [{ kind: "desk", key: "next", message: { type: "note", value: 1 } }]);
+});
+
+test("another tenant gets no stored rejection, with or without type tags", async () => {
+  await using desks = await openDesks();
+  const desk = ask(desks.entities.at(Desks, "a", { idempotencyKey: "1" }));
+  for (const name of ["refuse", "refuseWithDate"] as const) {
+    await assertRejects(() => as("acme", () => desk[name]()), Rejection, "No");
+    await assertRejects(() => as("other", () => desk[name]()), Rejection, "with other meta");
+  }
+});
+
+test("the logger gets a rejected tell, direct or stored, in the meta of its call", async () => {
+  for (const name of ["refuse", "refuseLater"] as const) {
+    const logged: string[] = [];
+    setLogger(() => void logged.push(tenant()));
+    try {
+      await using desks = await openDesks();
+      await as("acme", () => tell(desks.entities.at(Desks, "a"))[name]());
+      await desks.notesOf("a");
+    } finally {
+      setLogger(undefined);
+    }
+    assertEquals(logged, ["acme"], name);
+  }
 });

@@ -41,12 +41,14 @@ async function openRooms(options: Parameters<Site["start"]>[1] = { meta }) {
   return { site, seen, room, [Symbol.asyncDispose]: () => site[Symbol.asyncDispose]() };
 }
 
-Deno.test("a call and its check have the gateway's meta, merged into that of the server", async () => {
-  await using rooms = await openRooms({ meta: ({ id }) => ({ tenant: id }) });
+Deno.test("a call and its check have the gateway's meta, and of the server's only requestId", async () => {
+  await using rooms = await openRooms({ meta: ({ id }) => id === "ada" ? { tenant: id } : {} });
   const body = JSON.stringify({ type: "change" });
   const response = await withMeta({ tenant: "server", requestId: "7" }, () => rooms.site.http("POST", "room/r", body));
   assertEquals(await response.json(), { reply: { tenant: "ada", requestId: "7" } });
   assertEquals(rooms.seen.checks, new Set(["ada: ada"]));
+  const ofGuest = await as("server", () => rooms.site.http("POST", "room/r", body, { authorization: "Bearer guest" }));
+  assertEquals(await ofGuest.json(), { reply: {} });
 });
 
 Deno.test("only pages with equal meta, apart from requestId, share a live query", async () => {

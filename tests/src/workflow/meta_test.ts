@@ -1,4 +1,4 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { type Message, Rejection } from "../../../mod.ts";
 import { Entities, workflow, type WorkflowContext } from "../../../src/durable/mod.ts";
 import { AuditedStore } from "../../support/audited.ts";
@@ -127,4 +127,25 @@ test("a schedule's runs have the meta of its last set", async () => {
   await schedule().set({ every: 60_000, from: new Date(60_000) });
   await process.clock.advance(60_000);
   assertEquals(seen, ["acme", "acme", "nobody"]);
+});
+
+test("withMeta holds a workflow whose code calls it, and works in a step", async () => {
+  const Jobs = workflow("job", async (place: string, { step }) => {
+    const look = () => step("look", () => as("inner", tenant));
+    return await (place === "code" ? as("ignored", look) : look());
+  });
+  await using process = await openProcess((entities) => entities.host(Jobs));
+  for (const place of ["code", "step"]) await as("acme", () => process.entities.at(Jobs, place).start(place));
+  await process.clock.advance(1_000);
+  assertEquals(await process.entities.at(Jobs, "step").result(), "inner");
+  assertStringIncludes((await process.entities.at(Jobs, "code").history())!.held!.error, "use it in a step");
+});
+
+test("another tenant cannot reuse the idempotency key of a message to a workflow", async () => {
+  const Jobs = workflow("job", (_: void, { sleep }: WorkflowContext<void, Go>) => sleep(60_000));
+  await using process = await openProcess((entities) => entities.host(Jobs));
+  await process.entities.at(Jobs, "a").start();
+  const send = () => process.entities.at(Jobs, "a", { idempotencyKey: "1" }).send({ type: "go", from: "" });
+  await as("acme", send);
+  await assertRejects(() => as("other", send), Rejection, "with other meta");
 });
