@@ -249,3 +249,23 @@ Deno.test("around() throws for a hook that is no function, and once the system h
   await stage.spawn("a");
   assertThrows(() => around(stage.system, (_, run) => run()), TypeError, "call it first");
 });
+
+Deno.test("a reply stream that a hook's error replaces is cancelled", async () => {
+  await using stage = new Stage();
+  const addr = await spawnWith(stage, (_, run) => run().then(() => Promise.reject(new Rejection("Forbidden"))));
+  const stream = new ReadableStream({ cancel: () => void stage.log.push("cancelled") });
+  await assertRejects(() => addr.send(act(() => stream)), Rejection);
+  assertEquals(stage.log, ["+a", "cancelled"]);
+});
+
+Deno.test("the run() of a tell does not wait for work that another call's work starts meanwhile", async () => {
+  await using stage = new Stage();
+  const ends: string[] = [];
+  const addr = await spawnWith(stage, noteEnds(stage, ends));
+  addr.trySend(
+    act((ctx) => ctx.concurrently(() => ctx.sleep(10).then(() => void ctx.concurrently(() => ctx.sleep(500))))),
+  );
+  addr.trySend(act((ctx) => ctx.sleep(50).then(() => "second")));
+  await stage.clock.advance(1_000);
+  assertEquals(ends, ["undefined at 10", "second at 50"]);
+});

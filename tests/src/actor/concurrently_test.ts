@@ -283,3 +283,12 @@ Deno.test("concurrent work that returns a LateReply fails its call", async () =>
   const error = await errorOf(addr.send(beside((_, ctx) => ctx.concurrently(() => 1))));
   assertMatch(String(error.cause), /^TypeError: Cannot return a LateReply/);
 });
+
+Deno.test("an actor that reaches maxConcurrent lets waiting senders fill the room in its mailbox", async () => {
+  await using stage = new Stage();
+  const addr = await stage.spawn("a", {}, { maxConcurrent: 1, capacity: 64 });
+  let sent = 0;
+  for (let count = 0; count < 70; count++) addr.doSend(beside((_, ctx) => ctx.sleep(100))).then(() => sent++);
+  await stage.clock.advance(50);
+  assertEquals(sent, 65);
+});

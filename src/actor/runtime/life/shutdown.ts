@@ -12,7 +12,7 @@
  */
 
 import { watchFrozenTime } from "../../../base/waiting/frozen_time.ts";
-import { type StopDeadline } from "../../../base/waiting/stop_deadline.ts";
+import type { StopDeadline } from "../../../base/waiting/stop_deadline.ts";
 import { LATE_STAGE_END } from "../../../base/waiting/stop_shares.ts";
 import type { ShutdownOptions, StopOrder } from "../../options.ts";
 import type { Cell } from "./cell.ts";

@@ -105,3 +105,9 @@ for (const [condition, life] of Object.entries(replaced)) {
 for (const [condition, life] of Object.entries(resumed)) {
   Deno.test(`an actor by key resumes if ${condition}`, async () => assertEquals(await isReplaced(life), false));
 }
+
+Deno.test("a key is replaced when the concurrent work of its started fails, but not that of a handler", async () => {
+  const failingWork: Script = (ctx) => void ctx.concurrently(() => ctx.sleep(10).then(fail));
+  assertEquals(await isReplaced({ started: failingWork }), true);
+  assertEquals(await isReplaced({ handler: failingWork }), false);
+});
