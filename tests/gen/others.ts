@@ -6,6 +6,7 @@ await import("../security/comparison_test.ts");
 await import("../security/custom_transport_test.ts");
 await import("../security/replay_test.ts");
 await import("../soak/ledger_test.ts");
+await import("../src/topics/channel_test.ts");
 await import("../src/topics/durable_code_test.ts");
 await import("../src/topics/links_test.ts");
 await import("../src/topics/metrics_test.ts");

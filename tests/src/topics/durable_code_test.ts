@@ -101,6 +101,35 @@ for (const hasHook of [false, true]) {
   });
 }
 
+test("entities.publish() throws in a handler that has timed out, but not in an actor that it activates", async () => {
+  using _ = recordLog();
+  await using system = new VirtualSystem();
+  const entities = await Entities.open(system, { store: new MemoryStore() });
+  class Helper extends MethodActor {
+    help(): void {}
+  }
+  const Helpers = entity<Helper>("helper");
+  entities.hostInMemory(Helpers, () => {
+    entities.publish(Items, "k", "activated");
+    return new Helper();
+  });
+  const afterTimeout = Promise.withResolvers<void>();
+  class Poster extends DurableMethodActor<object> {
+    async post(): Promise<void> {
+      await ask(entities.at(Helpers, "a")).help();
+      await afterTimeout.promise;
+      entities.publish(Items, "k", "rolled back");
+    }
+  }
+  const Posters = entity<Poster>("poster");
+  entities.host(Posters, () => new Poster({}), { handlerTimeout: 1_000 });
+  const seen = collect(entities.subscribe(Items, "k"));
+  await Promise.all([assertRejects(() => ask(entities.at(Posters, "a")).post()), system.clock.advance(2_000)]);
+  afterTimeout.resolve();
+  await system.clock.settle();
+  assertEquals(seen, ["reset", "activated"]);
+});
+
 test("entities.publish() works in a step, and throws in the rest of a workflow's code", async () => {
   await using system = new VirtualSystem();
   const entities = await Entities.open(system, { store: new MemoryStore() });

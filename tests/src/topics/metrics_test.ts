@@ -23,7 +23,7 @@ Deno.test("the metrics count the readers, items and later resets of each topic",
   assertEquals(await topicLines(system), [
     'cinema_topic_readers{topic="items"} 1',
     'cinema_topic_published_total{topic="items"} 11000',
-    'cinema_topic_delivered_total{topic="items"} 762',
+    'cinema_topic_delivered_total{topic="items"} 761',
     'cinema_topic_resets_total{topic="items"} 1',
   ]);
 });

@@ -1,5 +1,5 @@
-import { assertEquals, assertNotStrictEquals, assertRejects, assertThrows } from "@std/assert";
-import { CinemaError, MethodActor, registerClass } from "@cinema/cinema";
+import { assertEquals, assertLess, assertNotStrictEquals, assertRejects, assertThrows } from "@std/assert";
+import { ask, CinemaError, MethodActor, registerClass } from "@cinema/cinema";
 import { Entities, entity, topic } from "@cinema/cinema/keyed";
 import { test } from "../../support/pure.ts";
 import { recordLog } from "../../support/recorded_log.ts";
@@ -115,4 +115,23 @@ test("a stopped hook can publish, and then wait for old and new readers, which e
       logged: [],
     },
   );
+});
+
+test("the stopped hook of an actor by key can wait for a reader too", async () => {
+  using log = recordLog();
+  await using system = new VirtualSystem();
+  const entities = await Entities.open(system);
+  const request = Array.fromAsync(entities.subscribe(Items, "k"));
+  class Listener extends MethodActor {
+    listen(): void {}
+    override async stopped(): Promise<void> {
+      await request;
+    }
+  }
+  const Listeners = entity<Listener>("listener");
+  entities.hostInMemory(Listeners, () => new Listener());
+  await ask(entities.at(Listeners, "a")).listen();
+  const [endedAt] = await Promise.all([entities.close().then(() => system.clock.now()), system.clock.advance(11_000)]);
+  assertLess(endedAt, 2_100);
+  assertEquals(log.records, []);
 });
