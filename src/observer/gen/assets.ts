@@ -7203,6 +7203,12 @@ class RepairDialog {
   }
 
   async #run() {
+    await this.#send();
+    // A deletion has left its view by now, which would otherwise be read again.
+    REPAIRS.dispatchEvent(new Event("repaired"));
+  }
+
+  async #send() {
     /** @type {RepairRequest} */
     let request;
     try {
@@ -7231,8 +7237,6 @@ class RepairDialog {
       }
       const problem = \`Stopped\${this.#shareOf(progress)}. Changes that were in progress may still take effect.\`;
       this.#status.append(errorBlock({ error: problem }));
-    } finally {
-      REPAIRS.dispatchEvent(new Event("repaired"));
     }
     this.#setRunning(false);
     if (progress?.isOver && this.#filter === undefined && !progress.held) return this.#succeed(request.body, progress);
@@ -7343,7 +7347,8 @@ class RepairDialog {
 function drawSpared(kind, { reason, count: total, keys }, how) {
   const links = keys.flatMap((key, at) => [at === 0 ? ": " : ", ", linkTo("workflow", { kind, key }, key)]);
   const isCut = keys.length > 0 && total > keys.length;
-  return box("p", "", \`\${count(total)} \${how} (\${total > 1 ? reasonForMany(reason) : reason})\`, ...links, isCut && ", …");
+  const why = total > 1 ? reasonForMany(reason) : reason;
+  return box("p", "", \`\${count(total)} \${how} (\${why})\`, ...links, isCut && ", …");
 }
 
 /** Rewords a reason, such as "it has ended", for several workflows. @param {string} reason */
@@ -9886,7 +9891,8 @@ function drawIrreversible(workflow) {
     return notice("warn", \`The irreversible \${noun} \${names} may have taken effect.\`, text);
   }
   if (irreversibleChild !== undefined) {
-    const title = ["An irreversible step of the child ", linkTo("workflow", irreversibleChild), " may have taken effect."];
+    const child = linkTo("workflow", irreversibleChild);
+    const title = ["An irreversible step of the child ", child, " may have taken effect."];
     const text = box("p", "", "A rerun could repeat that step, so none is offered. Check the child before you fork.");
     return keyed("irreversible", box("section", "reason warn", box("h3", "", ...title), text));
   }

@@ -136,7 +136,8 @@ function drawIrreversible(workflow) {
     return notice("warn", `The irreversible ${noun} ${names} may have taken effect.`, text);
   }
   if (irreversibleChild !== undefined) {
-    const title = ["An irreversible step of the child ", linkTo("workflow", irreversibleChild), " may have taken effect."];
+    const child = linkTo("workflow", irreversibleChild);
+    const title = ["An irreversible step of the child ", child, " may have taken effect."];
     const text = box("p", "", "A rerun could repeat that step, so none is offered. Check the child before you fork.");
     return keyed("irreversible", box("section", "reason warn", box("h3", "", ...title), text));
   }
