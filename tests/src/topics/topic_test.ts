@@ -89,17 +89,16 @@ test("a value that cannot be decoded fails the stream after the values before it
   await assertRejects(() => items.next(), TypeError, "Unreadable");
 });
 
-test("a stopped hook can publish, and then wait for old and new readers, which end after a second", async () => {
+test("a stopped hook can publish, and then wait for the readers, which end after a second and cannot return", async () => {
   using log = recordLog();
   const system = new VirtualSystem();
   const entities = await Entities.open(system);
   const request = Array.fromAsync(entities.subscribe(Items, "k"));
-  let late: unknown;
   class Listener extends MethodActor {
     override async stopped(): Promise<void> {
       entities.publish(Items, "k", "goodbye");
       await request;
-      late = await Array.fromAsync(entities.subscribe(Items, "k"));
+      assertThrows(() => entities.subscribe(Items, "k"), CinemaError, "closed");
       entities.publish(Items, "k", "for other nodes");
     }
   }
@@ -107,10 +106,9 @@ test("a stopped hook can publish, and then wait for old and new readers, which e
   await system.clock.settle();
   const [endedAt] = await Promise.all([system.shutdown().then(() => system.clock.now()), system.clock.advance(11_000)]);
   assertEquals(
-    { items: await request, late, seconds: Math.round(endedAt / 1_000), logged: log.records },
+    { items: await request, seconds: Math.round(endedAt / 1_000), logged: log.records },
     {
       items: [{ kind: "reset" }, { kind: "value", value: "goodbye" }],
-      late: [{ kind: "reset" }],
       seconds: 1,
       logged: [],
     },
