@@ -5,6 +5,7 @@
 
 import { assert, assertEquals, assertGreater, assertMatch } from "@std/assert";
 import type { Page } from "playwright-core";
+import { ROOM_NAMES, TEXT_LENGTH_MAX } from "../../examples/web/page/limits.ts";
 import { PAUSE_MAX_MS } from "../../src/web/browser/limits.ts";
 import type { Check } from "./check.ts";
 import { Demo } from "./gateway/demo.ts";
@@ -23,6 +24,12 @@ async function relayFor(page: Page, demo: Demo): Promise<Relay> {
     return route.continue({ url: url.href });
   });
   return relay;
+}
+
+/** Makes a page send a text of any length, so that the server refuses it. */
+async function liftLimit(page: Page): Promise<void> {
+  const body = `export const ROOM_NAMES = ${JSON.stringify(ROOM_NAMES)}, TEXT_LENGTH_MAX = Infinity;`;
+  await page.route("**/page/limits.ts", (route) => route.fulfill({ contentType: "text/javascript", body }));
 }
 
 async function open(page: Page, url: string): Promise<Page> {
@@ -140,6 +147,7 @@ export const CHAT_CHECKS: readonly Check[] = [
       await demo.launch();
       const ada = await page.context().newPage();
       await using relay = await relayFor(ada, demo);
+      await liftLimit(ada);
       await open(ada, `${demo.url}?name=Ada`);
 
       await relay.cut();
@@ -158,18 +166,48 @@ export const CHAT_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "chat demo: a refused question returns to its input, and a reload does not ask it again",
+    name: "chat demo: a text that is too long stays in its input, and is not sent",
     async run({ page }) {
       await using demo = new Demo();
       await demo.launch();
-      const ada = await open(await page.context().newPage(), demo.url);
-      const tooLong = "x".repeat(2_100);
+      const ada = await page.context().newPage();
+      await using relay = await relayFor(ada, demo);
+      await open(ada, `${demo.url}?name=Ada`);
+
+      await relay.cut(); // so that no refusal can come from the server
+      const longest = "x".repeat(TEXT_LENGTH_MAX);
+      const tooLong = `${longest}x`;
+      const problem = "That is too long. Shorten it to 2,000 characters.";
+      await submit(ada, "say", tooLong);
+      assertEquals(await chatOf(ada), { lines: [], pending: [], input: tooLong, problem });
       await submit(ada, "ask", tooLong);
-      await ada.locator("#problem", { hasText: "That is too long. Shorten it to 2,000 characters." }).waitFor();
       assertEquals(await ada.locator("#ask input").inputValue(), tooLong);
+      assertEquals(await ada.locator("#answer").getAttribute("aria-busy"), null);
+
+      relay.mend();
+      await submit(ada, "say", ` ${longest} `);
+      await ada.locator("#lines li").waitFor();
+      assertEquals(await chatOf(ada), { lines: [`Ada ${longest}`], pending: [], input: "", problem: "" });
+    },
+  },
+  {
+    name: "chat demo: a refused message or question returns to its input, and a reload does not send it again",
+    async run({ page }) {
+      await using demo = new Demo();
+      await demo.launch();
+      const ada = await page.context().newPage();
+      await liftLimit(ada);
+      await open(ada, demo.url);
+      const tooLong = "x".repeat(2_100);
+      for (const form of ["say", "ask"] as const) {
+        await submit(ada, form, tooLong);
+        await ada.locator("#problem", { hasText: "2000" }).waitFor();
+        assertEquals(await ada.locator(`#${form} input`).inputValue(), tooLong);
+      }
       assertEquals(await ada.locator("#answer").getAttribute("aria-busy"), "false");
       await open(ada, demo.url);
       assertEquals(await ada.locator("#answer").getAttribute("aria-busy"), null);
+      assertEquals(await chatOf(ada), { lines: [], pending: [], input: "", problem: "" });
     },
   },
   {

@@ -45,7 +45,7 @@ export const GATEWAY_CHECKS: readonly Check[] = [
       assertEquals(await ada.locator("#lines li").allTextContents(), ["Bob <i>Hello</i>", "Ada Anybody?"]);
       assertEquals(await ada.locator("#problem").textContent(), "");
 
-      // A refused message returns to its input, and the next message clears the error.
+      // A message that is too long stays in its input, and the next message clears the error.
       const tooLong = "x".repeat(2_100);
       await ada.locator("#say input").fill(tooLong);
       await ada.locator("#say button").click();

@@ -1,5 +1,5 @@
 /**
- * The limits that the server enforces. The page knows them too, so that it can explain a refusal.
+ * The limits that the server enforces. The page knows them too, so that it can check a text before it sends it.
  *
  * @module
  */
