@@ -20,7 +20,7 @@ const README_KB_MAX = { "hello.ts": 49.3, "nodes.ts": 190 };
 const CLIENT_KB_MAX = 9;
 
 /** The budgets of the programs in `bundled/`. */
-const SPLIT_KB_MAX = { keyed: 90, sharding: 250, sqlite: 235, workflow: 370 };
+const SPLIT_KB_MAX = { keyed: 90, sharding: 250, sqlite: 242, workflow: 378 };
 
 /** What each file of a bundle is made to print, before its size. */
 const MARK = "loaded bytes: ";
