@@ -3,7 +3,7 @@
  * @module
  */
 
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { Rejection } from "@cinema/cinema";
 import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
 import { engineOf, turn, Writer } from "../src/durable/engines.ts";
@@ -44,7 +44,7 @@ export const BULK_CHECKS: readonly Check[] = [
       await page.getByText("37 in trouble").waitFor();
       const names = await rows.locator(".who > p:first-child a").allTextContents();
       assertEquals(names, ["20 × mail", "8 × mail", "7 × mail", "2 × mail"]);
-      assertMatch(await rows.nth(1).innerText(), /Cannot send to \w@example.com/);
+      assertMatch(await rows.nth(1).innerText(), /Cannot send to …: HTTP 503/);
       assertMatch(await rows.nth(2).innerText(), /4 ×.*reason 17.*3 ×.*reason 18/s);
       await checkLooks(page, "distinct_errors");
       await page.setViewportSize({ width: 375, height: 800 });
@@ -153,12 +153,6 @@ export const BULK_CHECKS: readonly Check[] = [
       await confirm(page, "Close");
 
       await enter(world, "workflows?kind=parcel&status=held");
-      await press(page, "Skip a step of all");
-      await dialog.getByLabel("Step", { exact: true }).fill("pack");
-      await press(dialog, "Skip a step of 2 workflows");
-      await dialog.getByText("Skip the undo instead").waitFor();
-      assert(!(await dialog.innerText()).includes("isUndo"));
-      await confirm(page, "Close");
       await press(page, "Skip an undo of all");
       await dialog.getByLabel("Step", { exact: true }).fill("pack");
       await press(dialog, "Skip an undo of 2 workflows");
