@@ -132,7 +132,11 @@ test("a schedule's runs have the meta of its last set", async () => {
 test("withMeta holds a workflow whose code calls it, and works in a step", async () => {
   const Jobs = workflow("job", async (place: string, { step }) => {
     const look = () => step("look", () => as("inner", tenant));
-    return await (place === "code" ? as("ignored", look) : look());
+    try {
+      return await (place === "code" ? as("ignored", look) : look());
+    } catch {
+      return "caught";
+    }
   });
   await using process = await openProcess((entities) => entities.host(Jobs));
   for (const place of ["code", "step"]) await as("acme", () => process.entities.at(Jobs, place).start(place));
