@@ -6,7 +6,7 @@ import { ROOT } from "../../.tools/lint/source_tree.ts";
 import { read } from "./pages.ts";
 import { HOME, type Project } from "./project.ts";
 
-const ARCHIVE_BYTES_MAX = 1_420_000;
+const ARCHIVE_BYTES_MAX = 1_470_000;
 
 /** Describes the exports of the modules: the names of their functions, and which exports are one and the same. */
 function describe(modules: Record<string, unknown>[]): string[] {

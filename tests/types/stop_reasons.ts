@@ -12,6 +12,7 @@ const double: Context<never> = {
   ...{ id: "/spool", now: 0, restarts: 0, children: [], signal: AbortSignal.abort(), address: null!, system: null! },
   ...{ stop: unused, spawnChild: unused, stopChild: unused, sleep: unused, runLater: unused, runInterval: unused },
   ...{ addStream: unused, pipeToSelf: unused, watch: unused, unwatch: unused, stopping: AbortSignal.abort() },
+  concurrently: unused,
 };
 class Spool extends MethodActor {
   override stopped(ctx: Context<never>, flushes = true): void {

@@ -287,6 +287,13 @@ test("terminating a paused child whose own child has shipped holds the refund", 
     assertEquals(await shop.outcome(), HELD);
   }));
 
+test("rerun() refuses a terminated workflow whose unmarked child has shipped", () =>
+  play(failing(), async (shop) => {
+    await shop.outcome();
+    await shop.order.terminate();
+    await assertRejects(() => shop.order.rerun(), Rejection, "after the irreversible step of a child");
+  }));
+
 test("rerun() refuses a caller whose child has kept its steps", () =>
   play((shop, ctx) => ctx.key === "a" ? ctx.call(Jobs, "middle", undefined) : failing()(shop, ctx), async (shop) => {
     await shop.outcome();
@@ -388,7 +395,7 @@ test("the first unmarked call that may hold an undo gives advice, and no other c
     await ctx.sleep(SECOND);
     await ctx.step("ship", () => {}, { irreversible: true });
     await ctx.call(Mails, "shipped", false);
-    await ctx.call(Jobs, "other", undefined).catch(() => {});
+    await ctx.call(Jobs, "other", undefined);
   };
   await play((shop, ctx) => ctx.key === "a" ? harmless(shop, ctx) : Promise.resolve(), async (shop) => {
     assertEquals({ ...await shop.outcome(), warnings: shop.warnings }, { kind: "done", refunds: [], warnings: [] });
