@@ -439,6 +439,7 @@ export const TABLE: readonly Row[] = [
 
 /** Words of each paragraph of the page that promises nothing. */
 export const OTHER_PARAGRAPHS: readonly string[] = [
+  "The next three promises do not hold",
   "Each promise is in bold",
   "assume that no code blocks the event loop",
   "The first two promises hold",

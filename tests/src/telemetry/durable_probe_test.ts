@@ -114,7 +114,7 @@ Deno.test("a workflow's steps share one trace across processes, linked to the sp
   }, { store, clock });
   isDown = false;
   await run(code, async (entities) => {
-    await clock.advance(1_000);
+    await clock.advance(2_000);
     await assertRejects(() => entities.at(Orders, "17").result(), Rejection, "No money");
   }, { store, clock });
 

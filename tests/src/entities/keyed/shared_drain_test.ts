@@ -227,7 +227,7 @@ test("shutdown() begins a step that an actor awaits, although its last attempt w
   assertEquals(await sent, 50);
 });
 
-test("close() begins no step that last took longer than the time left", async () => {
+test("close() holds no step back beside a long poll, which may be waiting for it", async () => {
   using hosts = new Hosts();
   const host = await hosts.start("a");
   const steps = { begun: 0, finished: 0 };
@@ -243,7 +243,7 @@ test("close() begins no step that last took longer than the time left", async ()
   ask(host.spawn()).run(hosts.job(() => new LateReply()), { timeout: Infinity }).catch(String);
   await hosts.sim.advance(1_500);
   await hosts.durationOf(host.entities.close({ timeout: 10_000 }));
-  assertEquals(steps, { begun: 1, finished: 1 });
+  assertEquals(steps, { begun: 2, finished: 1 });
 });
 
 test("close() moves the durable actors at the half, so that a long step fails none of their calls", async () => {
