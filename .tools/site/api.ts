@@ -10,6 +10,7 @@ import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { readText, ROOT } from "../lint/source_tree.ts";
+import { type DocSymbol, namesOf } from "./api_names.ts";
 import type { Roots } from "./arguments.ts";
 
 /** The fields of `deno.json` that say how users import the package. */
@@ -21,19 +22,31 @@ export interface Manifest {
 /** `deno doc` sometimes links a type parameter to another symbol's page, or to an anchor that it has not written. */
 const TYPE_PARAMETER_LINK = / href="([^"#]*)#(type_param_\w+)"/g;
 
-/** Runs a command of Deno in the repository's root. */
-export async function runDeno(...args: string[]): Promise<void> {
-  const { success } = await new Deno.Command(Deno.execPath(), { args, cwd: ROOT }).spawn().status;
+/** Runs a command of Deno in the repository's root, and returns its output. */
+export async function runDeno(...args: string[]): Promise<string> {
+  const { success, stdout } = await new Deno.Command(Deno.execPath(), { args, cwd: ROOT, stderr: "inherit" }).output();
   if (!success) throw new Error(`The command has failed: deno ${args.join(" ")}`);
+  return new TextDecoder().decode(stdout);
 }
 
-/** Corrects the imports of a page, such as `from "durable"`, names its buttons, and drops its dead links. */
+/** `deno doc` writes `. Context stopping`, with each dot before its part, and calls the main entry point "default". */
+function correctBreadcrumb(html: string): string {
+  return html.replace(/<ul class="breadcrumbs">[^]*?<\/div>/, (breadcrumb) =>
+    breadcrumb
+      .replace(/<a [^>]*>default<\/a><span[^]*?<\/span>/, "")
+      .replace(/<ul>([^]*?)<\/ul>/, (_, list: string) => {
+        const parts = list.replace(/<span>\.<\/span>\s*/g, "").match(/(?<=<li>).*?(?=<\/li>)/gs) ?? [];
+        return `<li>${parts.filter((part) => !part.endsWith(">prototype</a>")).join(".")}</li>`;
+      }));
+}
+
+/** Corrects a page's breadcrumb and its imports, such as `from "durable"`, names its buttons, and drops dead links. */
 export function correctPage(html: string, { name, exports }: Manifest): string {
   const specifier = (entry: string): string => {
     if (entry === ".") return name;
     return `./${entry}` in exports ? `${name}/${entry}` : entry;
   };
-  return html
+  return correctBreadcrumb(html)
     .replace(/(?<=from &quot;)[\w.]+(?=&quot;)/g, specifier)
     .replaceAll(`<button class="copyButton"`, `$& aria-label="Copy"`)
     .replace(TYPE_PARAMETER_LINK, (link, page, id) => page === "" && html.includes(` id="${id}"`) ? link : "");
@@ -67,13 +80,26 @@ async function correctSearch(folder: string): Promise<void> {
   );
 }
 
+/** Writes `names.json` for the manual's search. A name that several entry points export is listed once. */
+async function writeNames(folder: string, entries: readonly (readonly [name: string, path: string])[]): Promise<void> {
+  const json = await runDeno("doc", "--json", "--quiet", ...entries.map(([, path]) => path));
+  const modules: Record<string, { symbols: DocSymbol[] }> = JSON.parse(json).nodes;
+  const exists = (page: string): boolean => existsSync(join(folder, page));
+  const names = entries.flatMap(([entry, path]) =>
+    namesOf(modules[new URL(path, ROOT).href]!.symbols, `${entry}/~/`.slice("./".length), exists)
+  );
+  const unique = Map.groupBy(names, ({ name, summary }) => `${name} ${summary}`).values().map(([first]) => first);
+  await Deno.writeTextFile(join(folder, "names.json"), JSON.stringify([...unique]));
+}
+
 /** Writes the reference into `folder`. With `roots`, it becomes the folder `api/` of that site. */
 export async function buildApi(folder: string, roots?: Roots): Promise<void> {
   const manifest: Manifest = JSON.parse(await readText("deno.json"));
   // The command line is a program, and exports no names.
-  const entries = Object.values(manifest.exports).filter((path) => path.endsWith("/mod.ts"));
-  await runDeno("doc", "--html", "--quiet", "--name=Cinema", `--output=${folder}`, ...entries);
+  const entries = Object.entries(manifest.exports).filter(([, path]) => path.endsWith("/mod.ts"));
+  await runDeno("doc", "--html", "--quiet", "--name=Cinema", `--output=${folder}`, ...entries.map(([, path]) => path));
   await correctSearch(folder);
+  if (roots) await writeNames(folder, entries);
   for (const name of await readdir(folder, { recursive: true })) {
     if (!name.endsWith(".html")) continue;
     await change(join(folder, name), (html) => correctPage(roots ? pageForSite(html, roots) : html, manifest));

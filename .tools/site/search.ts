@@ -72,6 +72,9 @@ export function tokenize(text: string, field?: string): string[] {
   // Lets "pubsub" find "pub/sub", and "idletimeout" find `idleTimeout`.
   const compounds = text.match(/(?<![\w/-])[a-z]+[/-][a-z]+(?![\w/-])|\b[A-Za-z]*[a-z][A-Z]\w*/g) ?? [];
 
+  // Lets `ctx.stopping` find the sections that name it, before those about a context or about stopping.
+  const members = (text.match(/\b[a-z]{3,}\.[a-z]{3,}\b/gi) ?? []).map((member) => `.${member.toLowerCase()}`);
+
   // Lets "shut down" find "shutdown", and "logged in" find "login". Only a query needs these terms.
   const verbs = field === undefined ? [...text.matchAll(/\b([a-z]+) (back|down|in|out|over|up)\b/gi)] : [];
   const joined = verbs.map(([, verb = "", particle]) => (/(ed|ing)$/.test(verb) ? stem(verb) : verb) + particle);
@@ -81,7 +84,7 @@ export function tokenize(text: string, field?: string): string[] {
   const pairs = phrases.flatMap((words) => words.slice(1).map((word, at) => `+${[words[at], word].sort().join("+")}`));
 
   const asOneWord = (compound: string): string => stem(compound.replace(/[/ -]/, ""));
-  return [...joined.map(asOneWord), ...wordsOf(text), ...compounds.map(asOneWord), ...pairs];
+  return [...joined.map(asOneWord), ...wordsOf(text), ...compounds.map(asOneWord), ...members, ...pairs];
 }
 
 /** Ranks the first pages that a reader needs above other teaching pages, and those above pages for special cases. */
@@ -98,11 +101,12 @@ export function boostDocument(id: string, _term: string, stored?: Partial<Sectio
     : 1;
 }
 
-/** A pair adds to the scores of its two words. Vague words, as `tokenize` stems them, say little about a topic. */
+/** A pair adds to its words' scores, and a member outweighs them. Vague words, as `tokenize` stems them, say little. */
 function boostTerm(term: string): number {
   if (term.startsWith("+")) return 0.3;
+  if (term.startsWith(".")) return 5;
   const isVerb = /^(avoid|get|giv|go|happen|know|let|mak|need|put|run|see|set|support|tak|use|want|work)$/.test(term);
-  return isVerb || /^(after|at|befor|each|ever|one|other|sam|up|usag|way)$/.test(term) ? 0.3 : 1;
+  return isVerb || /^(after|at|befor|each|ever|man|one|other|sam|too|up|usag|way)$/.test(term) ? 0.3 : 1;
 }
 
 /** A short word must be whole, unless the reader may still be typing it. Otherwise "work" finds every "workflow". */
@@ -159,7 +163,7 @@ export function miniSearchOf(parts: readonly ManualPart[]): SearchSettings {
       boostTerm,
       prefix,
       // Only a long word may have a typo. Otherwise "batch" finds "watch", and "query" finds "queue".
-      fuzzy: (term: string): number => term.length > 5 && !term.startsWith("+") ? 0.2 : 0,
+      fuzzy: (term: string): number => term.length > 5 && !/^[+.]/.test(term) ? 0.2 : 0,
     },
   };
 }

@@ -93,10 +93,10 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
     "write-an-actor": "create actor, define actor, spawn actor, props, start_link",
     "lifecycle": "preStart, postStop, preRestart, init callback, OnActivateAsync, OnDeactivateAsync, grain lifecycle",
     "actors-that-talk": "sender, replyTo, self reference, forward message, actor reference, pid, grain reference",
+    "keep-answering-during-slow-work": "reentrant, reentrancy, interleaving, concurrent methods",
     "children": "child actor, actor hierarchy, dynamic supervisor, child spec, guardian",
     "timers": "send_after, scheduleOnce, periodic message, scheduler, grain timer",
-    "concurrency-and-pools":
-      "router, worker pool, poolboy, dispatcher, stateless worker, reentrant, interleaving, preemption",
+    "concurrency-and-pools": "router, worker pool, poolboy, dispatcher, stateless worker, preemption",
     "answer-later": "noreply, deferred reply",
     "cancel-an-ask": "cancellation token, ask timeout, call timeout",
     "find-an-actor-in-the-registry": "receptionist, whereis, actor selection, actor path, named process, via tuple",
@@ -104,7 +104,8 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
   },
   "actors/actors_by_key": {
     "actors-by-key": "grain, virtual actor, GetGrain, grain identity, activation, actor id",
-    "idle-timeout-passivation": "deactivation, activation collection, hibernation, eviction",
+    "idle-timeout-passivation":
+      "deactivation, activation collection, hibernation, eviction, too many keys, too many actors",
   },
   "actors/addresses_and_streams": {
     "send-an-address": "pass actor reference, grain observer, callback",
@@ -280,6 +281,9 @@ export const SECTION_SYNONYMS: Readonly<Record<string, Readonly<Record<string, s
   "reference/actors": {
     "the-mailbox": "priority mailbox, mailbox size, mailbox capacity",
     "least-busy-routing": "smallest mailbox",
+  },
+  "reference/actors_by_key": {
+    "when-the-heap-is-nearly-full": "too many keys, maximum number of keys, key limit",
   },
   "reference/gateway_and_client": {
     "plain-http": "REST API, HTTP API, ingress",

@@ -2,7 +2,9 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { readText } from "../../.tools/lint/source_tree.ts";
+import { namesOf } from "../../.tools/site/api_names.ts";
 import { anchorOf } from "../../.tools/site/manual.ts";
+import { findNames, parseNameQuery } from "../../.tools/site/name_query.ts";
 import { boostDocument, miniSearchOf, type Section, tokenize } from "../../.tools/site/search.ts";
 import { SECTION_SYNONYMS, WORD_SYNONYMS } from "../../.tools/site/synonyms.ts";
 import { needs } from "../support/permissions.ts";
@@ -115,6 +117,36 @@ test("the first pages rank above other teaching, troubleshooting, the reference,
   ];
   assert(boosts.slice(1).every((value, at) => value < boosts[at]!), boosts.join());
   assertEquals(boost("reference/log.html#state-lost", "Reference: the log and events", "Codes"), boosts[4]);
+});
+
+test("a member has the page of its nearest owner unless it has its own, and the first sentence of its comment", () => {
+  const jsDoc = { doc: "Limits {@linkcode Queue.start} to\n`max` jobs. More text." };
+  const limit = { name: "limit", jsDoc, tsType: { value: [{ properties: [{ name: "per" }, { name: "per" }] }] } };
+  const hidden = [{ name: "~types" }, { name: "inner", accessibility: "private" }];
+  const declaration = { jsDoc: {}, def: { properties: [limit, ...hidden], methods: [{ name: "start" }] } };
+  const pages = ["~/Queue.html", "~/Queue.prototype.limit.html"];
+  assertEquals(namesOf([{ name: "Queue", declarations: [declaration] }], "~/", (page) => pages.includes(page)), [
+    { name: "Queue", page: pages[0], summary: "" },
+    { name: "Queue.limit", page: pages[1], summary: "Limits Queue.start to max jobs." },
+    { name: "Queue.limit.per", page: pages[1], summary: "" },
+    { name: "Queue.start", page: pages[0], summary: "" },
+  ]);
+});
+
+test("a search for a name finds it in each owner, and first in the owner that it suggests", () => {
+  const names = ["ActorSystem.stop", "Context.stop", "Context.stopping"].map((name) => ({
+    name,
+    page: "",
+    summary: "",
+  }));
+  const find = (text: string): string[] => findNames(names, parseNameQuery(text)!).map(({ name }) => name);
+  for (const text of ["ctx.stop", " `this.ctx.stop()` ", "Context.prototype.stop"]) {
+    assertEquals(find(text), ["Context.stop", "ActorSystem.stop"], text);
+  }
+  for (const text of ["STOP", "system.stop(addr)", "mine.stop"]) {
+    assertEquals(find(text), ["ActorSystem.stop", "Context.stop"], text);
+  }
+  for (const text of ["", "ctx.", "stop an actor"]) assertEquals(parseNameQuery(text), undefined, text);
 });
 
 test("the functions that run in the browser work as copies of their text", () => {

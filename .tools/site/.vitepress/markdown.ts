@@ -24,7 +24,7 @@ export function renderLikeGitHub(md: MarkdownRenderer): void {
     return isRunnable(info, content) ? `<RunnableProgram>${block}</RunnableProgram>` : block;
   };
   rules.html_block = (...args) => html!(...args).replace(PICTURE, TWO_IMAGES);
-  // On a phone, a table of the manual shows each cell on a line of its own, after its column's heading.
+  // On a phone, a table shows each cell on a line of its own, after its column's heading.
   rules.td_open = (tokens, at, options, _env, self) => {
     const startOf = (type: string): number => tokens.findLastIndex((token, index) => index < at && token.type === type);
     const heading = tokens[startOf("thead_open") + at - startOf("tr_open") + 2]!;

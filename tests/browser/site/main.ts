@@ -17,14 +17,14 @@ import { readSources, ROOT } from "../../../.tools/lint/source_tree.ts";
 import { USAGE } from "../../../.tools/site/arguments.ts";
 import { sitePath } from "../../../.tools/site/manual.ts";
 import { chromiumArgs, findChromium } from "../chromium.ts";
+import { checkNameSearch, checkTopBar } from "./api_reference.ts";
 import { REPOSITORY, siteCommand, startPreview, startPublished } from "./forms.ts";
 import { crawl } from "./links.ts";
-import { run, search, visit } from "./pages.ts";
+import { PHONE, run, search, visit } from "./pages.ts";
 import { OTHER_QUESTIONS, TUNED_QUESTIONS } from "./questions.ts";
 
 const FIRST_PAGE_BYTES_MAX = 250_000;
 const NEED_A_BUTTON = ["actors", "typed_messages", "supervision", "streams"].map((name) => `guide/actors/${name}.html`);
-const PHONE = { viewport: { width: 375, height: 700 } };
 
 /** The sources of the site's pages, by their paths on the site. */
 const PAGES = new Map<string, SourceFile>();
@@ -102,6 +102,8 @@ Deno.test("the published site", async (t) => {
   await checkEveryPage(t, browser, site);
   await checkRunButton(t, browser, site);
   await checkSearches(t, browser, site);
+  await checkNameSearch(t, browser, site);
+  await checkTopBar(t, browser, site);
 
   await t.step("pictures, diagrams and the API reference follow the colour switch", async () => {
     await using first = await visit(browser, `${site}guide/actors/actors.html`, { colorScheme: "light" });
@@ -229,7 +231,7 @@ async function checkEveryPage(t: Deno.TestContext, browser: Browser, site: strin
     if (await page.evaluate("document.documentElement.scrollWidth > innerWidth")) tooWide.push(path);
     const tables = page.locator(".vp-doc table");
     const hasWideTable = await tables.evaluateAll((all) => all.some((table) => table.scrollWidth > table.clientWidth));
-    if (hasWideTable && path.startsWith("guide/")) withWideTable.push(path);
+    if (hasWideTable) withWideTable.push(path);
     problems.push(...first.problems.map((problem) => `/${path}: ${problem}`));
   }
 
@@ -240,7 +242,7 @@ async function checkEveryPage(t: Deno.TestContext, browser: Browser, site: strin
   await t.step("a first page loads at most 250 KB gzipped", () => assertGreaterOrEqual(FIRST_PAGE_BYTES_MAX, bytes));
   await t.step("nine of ten programs fit at 1,440 px", () => assertGreaterOrEqual(fitting / fits.length, 0.9));
   await t.step("no page is wider than a phone", () => assertEquals(tooWide, []));
-  await t.step("each table of the manual fits a phone", () => assertEquals(withWideTable, []));
+  await t.step("each table fits a phone", () => assertEquals(withWideTable, []));
   await t.step("each program with a button prints what its page shows", () => {
     assertEquals(failedPrograms, []);
     assertGreaterOrEqual(comparedOutputs, NEED_A_BUTTON.length);
@@ -396,7 +398,11 @@ async function checkSearches(t: Deno.TestContext, browser: Browser, site: string
       "log every message": "log-every-message",
       "pin a key to a node": "pin-a-key",
       "state-lost": "log.html#state-lost",
-      "StrictContext": "changelog",
+      "upgrade from an older release": "changelog",
+      "middleware": "meta_and_hooks.html#hooks",
+      "request context": "meta_and_hooks.html#meta",
+      "reentrant": "keep-answering-during-slow-work",
+      "pub/sub": "actors/topics",
     };
     for (const [query, page] of Object.entries(answers)) {
       await using home = await visit(browser, site);

@@ -6,6 +6,9 @@
 import { gzipSync } from "node:zlib";
 import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
 
+/** The options of a visit on a phone. */
+export const PHONE = { viewport: { width: 375, height: 700 } };
+
 /** A first visit to a page, with an empty cache. */
 export interface Visit extends AsyncDisposable {
   readonly page: Page;

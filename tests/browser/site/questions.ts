@@ -24,6 +24,9 @@ export const TUNED_QUESTIONS: Readonly<Record<string, RegExp>> = {
   "what if one server dies": /actors\/clusters\.html#when-a-node-fails/,
   "update to a new version": /changelog\.html/,
   "urgent jobs first": /queues\.html#priorities/,
+  "Get the key of my actor": /actors_by_key\.html#get-the-key-of-an-actor/,
+  "too many keys": /#when-the-heap-is-nearly-full|#idle-timeout-passivation/,
+  "ctx.stopping": /reference\/actors\.html#(latereply|drains|the-context-ctx)/,
 };
 
 /** These questions show whether the ranking works in general. Do not tune it on them, and add no synonyms for them. */

@@ -1,5 +1,5 @@
 /**
- * The default theme of VitePress, with diagrams and programs that run.
+ * The default theme of VitePress, with diagrams, programs that run, and a search for public names.
  *
  * @module
  */
@@ -8,6 +8,7 @@ import { type Theme, useRoute } from "vitepress";
 import DefaultTheme from "vitepress/theme-without-fonts";
 import { nextTick, onMounted, watch } from "vue";
 import { MermaidDiagram } from "./mermaid_diagram.ts";
+import { searchNames } from "./name_search.ts";
 import { RunnableProgram } from "./runnable_program.ts";
 
 const NAV_BAR_PX = 64;
@@ -29,6 +30,7 @@ export const theme: Theme = {
   },
   setup(): void {
     const route = useRoute();
+    onMounted(searchNames);
     onMounted(() => watch(() => route.path, showCurrentPage, { immediate: true, flush: "post" }));
   },
 };
