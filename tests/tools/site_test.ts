@@ -129,6 +129,7 @@ test("isRunnable() accepts only whole programs that need nothing but ordinary ac
     'await import("node:fs");': false,
     "Deno.listen({ port: 0 });": false,
     "process.exit();": false,
+    "withMeta({}, main);": false,
     "if (import.meta.main) main();": false,
   };
   for (const [line, expected] of Object.entries(additions)) {
