@@ -82,7 +82,7 @@ Deno.test("A transaction has a result if and only if it has committed, whenever 
     assertEquals(await rows(), ["after", "fine"]);
   }));
 
-Deno.test("A queue without limits runs 100 jobs, whose fan-outs share 100 further steps, and ends them all", () =>
+Deno.test("A queue without limits runs 100 jobs, each with all of its three steps, and ends them all", () =>
   inStore(async ({ store }) => {
     await using system = new ActorSystem();
     await using entities = await Entities.open(system, { store });
@@ -98,9 +98,9 @@ Deno.test("A queue without limits runs 100 jobs, whose fan-outs share 100 furthe
     });
     const jobs = Array.from({ length: 120 }, (_, n) => entities.at(Jobs, `${n}`));
     await Promise.all(jobs.map((job) => job.start(0)));
-    await until(() => steps.open >= 200);
+    await until(() => steps.open >= 300);
     const { running, waiting } = await entities.queue(Jobs);
     gate.resolve();
     await Promise.all(jobs.map((job) => job.result()));
-    assertEquals({ running, waiting, peak: steps.peak }, { running: 100, waiting: 20, peak: 200 });
+    assertEquals({ running, waiting, peak: steps.peak }, { running: 100, waiting: 20, peak: 300 });
   }));
