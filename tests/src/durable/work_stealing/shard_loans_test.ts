@@ -215,13 +215,15 @@ Deno.test("a retry that died with its worker is still counted as a restart after
   );
 });
 
-Deno.test("a shard handover on close, unlike a loan, ends a job's short backoff", async () => {
+Deno.test("a shard handover on close, like a loan, keeps a job's short backoff", async () => {
   const sim = await Workers.with({ a: {}, b: {} });
   const [failing] = sim.keysOn("b") as [string];
   await sim.begin([failing], { ms: 1, backoffMs: 50_000 });
   await sim.advance(100);
   await sim.run(sim.entities.get("b")!.close());
-  await sim.finish([failing], 5_000);
+  await sim.advance(45_000);
+  assertEquals(sim.attempts.length, 1);
+  await sim.finish([failing], 10_000);
 });
 
 Deno.test("no shard is lent to older code", async () => {
