@@ -112,6 +112,13 @@ Deno.test("a Cinema-rs client can use correlation ids up to 2^64 - 1, with any t
   assertEquals((await pair.peer.receive())?.correlationId, 2);
 });
 
+Deno.test("the field that holds meta in Cinema's protocol is ignored in a frame of a Cinema-rs client", async () => {
+  await using pair = await Pair.open();
+  const add = { messageType: "calc.Add", payload: new Uint8Array([0x08, 0x01]) };
+  await pair.peer.send({ ...add, correlationId: 1, meta: "no JSON" }, { ...add, correlationId: 2 });
+  assertEquals((await pair.peer.receive())?.correlationId, 1);
+});
+
 Deno.test("a failed message from a Cinema-rs client gets no reply, emits an event, and keeps the connection", async () => {
   await using pair = await Pair.open();
   const events = recordAll(pair.server.events);

@@ -208,3 +208,27 @@ test("a failure without meta is logged without any, although the same message ob
   }
   assertEquals(logged, ["nobody"]);
 });
+
+test("the logger gets a failure of concurrent work in the meta of its call, although later calls have run", async () => {
+  class Exporter extends MethodActor {
+    export(_: object, ctx: ContextOf<Exporter>): LateReply<void> {
+      return ctx.concurrently(async () => {
+        await ctx.sleep(10);
+        throw new Error("A bug");
+      });
+    }
+    status(): void {}
+  }
+  const logged: string[] = [];
+  setLogger(() => void logged.push(tenant()));
+  try {
+    await using system = new VirtualSystem();
+    const exporter = system.spawn(() => new Exporter());
+    await as("ada", () => tell(exporter).export());
+    await as("bob", () => ask(exporter).status());
+    await system.clock.advance(20);
+  } finally {
+    setLogger(undefined);
+  }
+  assertEquals(logged, ["ada"]);
+});

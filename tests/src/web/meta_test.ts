@@ -30,6 +30,7 @@ async function openRooms(options: Parameters<Site["start"]>[1] = { meta }) {
       send: { change: accept() },
       live: { view: accept() },
       presence: ({ id }) => id,
+      setPresence: accept(),
       onPresence: "present",
     }),
   });
@@ -64,6 +65,17 @@ Deno.test("only pages with equal meta, apart from requestId, share a live query"
   assertEquals(views, [["acme 0", "acme 1"], ["acme 0", "acme 1"], ["globex 0", "globex 1"]]);
   assertEquals(seen.queries, [{ tenant: "acme" }, { tenant: "globex" }]);
   assertEquals(seen.checks, new Set(["acme/ada: acme", "acme/bob: acme", "globex/cy: globex"]));
+});
+
+Deno.test("the check of a setPresence has the gateway's meta", async () => {
+  await using rooms = await openRooms();
+  const { site, seen } = rooms;
+  const room = site.page("acme/ada").at("room", "r");
+  collect(room.presence());
+  await site.clock.advance(500);
+  seen.checks.clear();
+  await site.run(room.setPresence("typing"));
+  assertEquals(seen.checks, new Set(["acme/ada: acme"]));
 });
 
 Deno.test("onPresence has the meta that the present and the departing tabs have in common", async () => {

@@ -80,6 +80,25 @@ test("a fork and a rerun keep the original's meta, and not that of the operator"
   assertEquals(seen.sort(), ["a: acme", "bare: nobody", "bare: nobody", "fork: acme", "fork: acme"]);
 });
 
+test("a fork takes the message for its new key, if the match of a copied receive() also has the meta", async () => {
+  const Jobs = workflow("job", async (_: void, { key, receive, step }: WorkflowContext<void, Go>) => {
+    const message = receive("go", { match: { from: `${tenant()}/${key}` } });
+    await step("check", () => {
+      if (key === "a") throw new Rejection("No");
+    });
+    return (await message).from;
+  });
+  await using process = await openProcess((entities) => entities.host(Jobs));
+  const { entities, clock } = process;
+  await as("acme", () => entities.at(Jobs, "a").start());
+  await clock.advance(1_000);
+  await entities.at(Jobs, "a").fork("b", { from: "check" });
+  for (const from of ["nobody/b", "acme/b"]) await entities.at(Jobs, "b").send({ type: "go", from });
+  await clock.advance(1_000);
+  assertEquals((await entities.at(Jobs, "b").status()).kind, "done");
+  assertEquals(await entities.at(Jobs, "b").result(), "acme/b");
+});
+
 for (const rerun of ["wait", "send"] as const) {
   test(`a further run under rerun: "${rerun}" has the meta of its own start`, async () => {
     const seen: string[] = [];
