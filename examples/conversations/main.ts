@@ -22,12 +22,14 @@ if (![port, ...allPorts].every((one) => Number.isInteger(one) && one > 1_000 && 
   Deno.exit(2);
 }
 exitIfPortInUse(port);
+// Nodes talk to each other 1,000 ports above their pages.
+const nodePortOf = (port: number) => port + 1_000;
+if (allPorts.length > 0) exitIfPortInUse(nodePortOf(port));
 
 const log = (line: string) => console.log(`[${currentMeta().requestId ?? "no request"}] ${line}`);
 setLogger(({ message }) => log(message));
 
-// Nodes talk to each other 1,000 ports above their pages.
-const addressOf = (port: number) => `127.0.0.1:${port + 1_000}`;
+const addressOf = (port: number) => `127.0.0.1:${nodePortOf(port)}`;
 const system = new ActorSystem();
 const node = allPorts.length > 0 ? new ClusterNode(`node-${port}`, addressOf(port)) : undefined;
 if (node !== undefined) console.log("Waiting for a second node");
