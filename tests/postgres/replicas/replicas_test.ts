@@ -134,7 +134,7 @@ Deno.test(
     await using database = await newDatabase();
     await using busy = await Replica.start({ url: database.url, blockedMs: 400 });
     await using replica = await Replica.start({ url: database.url });
-    assert((await replica.members()).includes(busy.addr!));
+    await until(async () => (await replica.members()).includes(busy.addr!), "The busy replica is up");
     assert(!(await replica.events()).includes("strangers"));
   },
 );
